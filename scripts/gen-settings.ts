@@ -10,7 +10,12 @@ import { parseArgs } from 'node:util';
 import { required, traitsOf } from '@azimuth/common';
 
 import { ROLES } from '../packages/server/src/roles';
-import { isShared, loadSchema, managedBy } from '../packages/server/src/settings/settings-schema';
+import {
+  isShared,
+  isUnused,
+  loadSchema,
+  managedBy,
+} from '../packages/server/src/settings/settings-schema';
 import type { SettingDefinition } from '../packages/server/src/settings/settings-schema';
 
 const PAGE = resolve(__dirname, '../docs/settings.md');
@@ -34,16 +39,26 @@ Only [static nodes](operations/server.md#static-nodes) take the settings of the 
 
 - **Unsafe**: some values are for tests only, and the server warns of them:
   a test feature that is on, or a margin below its default.
-- **Bootstrap only**: changing it has no effect on an existing cluster.
+- **Bootstrap only**: changing it has no effect on an existing cluster. A server warns of a value that differs from the cluster's.
 - **Secret**: \`azimuth config show\` redacts it.
 `;
 
+const DOCSTRINGS = new Map(
+  Object.values(SOURCES)
+    .flat()
+    .map((file) => [file, docstringsOf(file)]),
+);
+
+function docstringsOf(file: string) {
+  const source = readFileSync(resolve(__dirname, '../packages', file), 'utf8');
+  const matches = source.matchAll(/\/\*\*((?:(?!\*\/)[^])*)\*\/\n {2}(\w+):/g);
+  return [...matches].map(([, text, key]) => ({ key, text }));
+}
+
 function descriptionOf({ name, section, key }: SettingDefinition): string {
-  const source = [...SOURCES[section ?? 'server'], ...SOURCES.shared]
-    .map((file) => readFileSync(resolve(__dirname, '../packages', file), 'utf8'))
-    .join('');
-  const docstrings = [...source.matchAll(/\/\*\*((?:(?!\*\/)[^])*)\*\/\n {2}(\w+):/g)];
-  return required(docstrings.find((match) => match[2] === key)?.[1], `docstring of ${name}`)
+  const files = [...SOURCES[section ?? 'server'], ...SOURCES.shared];
+  const docstrings = files.flatMap((file) => DOCSTRINGS.get(file) ?? []);
+  return required(docstrings.find((each) => each.key === key)?.text, `docstring of ${name}`)
     .replace(/\n +\*?/g, '')
     .replace(/docs\/(\S+\.md)/g, '[$1]($1)')
     .trim();
@@ -77,7 +92,7 @@ function headingOf(setting: SettingDefinition): string {
 
 async function main(): Promise<void> {
   const { values } = parseArgs({ options: { check: { type: 'boolean', default: false } } });
-  const schema = await loadSchema();
+  const schema = (await loadSchema()).filter((each) => !isUnused(each));
   const tables = ['Top level', 'Shared', ...ROLES, 'Static nodes'].flatMap((heading) => [
     `## ${heading}\n`,
     '<!-- prettier-ignore -->',

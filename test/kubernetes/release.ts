@@ -87,14 +87,15 @@ export class Release {
   /** The certificates that the clients trust. */
   trusted = '';
   root = newKeys('KUBERNETESTEST');
+  /** The build that `change` deploys in place of this checkout, to test an upgrade from it. */
+  older: { readonly chart: string; readonly image: string } | null = null;
   #values: object;
   readonly #name: string;
 
   constructor(image: string, values: object, name = 'azimuth') {
     this.#name = name;
-    const [, repository, tag] = /^(.+):([^:]+)$/.exec(image)!;
     this.image = image;
-    this.#values = { ...values, image: { repository, tag } };
+    this.#values = values;
   }
 
   /** The Service's plain HTTP endpoint, with the root credentials. */
@@ -105,10 +106,12 @@ export class Release {
 
   /** Installs or upgrades the release with these values and all earlier ones. */
   async change(values: object): Promise<void> {
-    const all = { ...this.#values, ...values };
+    const { chart, image } = this.older ?? { chart: CHART, image: this.image };
+    const [, repository, tag] = /^(.+):([^:]+)$/.exec(image)!;
+    const all = { ...this.#values, ...values, image: { repository, tag } };
     await run(
       toolPath('helm'),
-      ['-n', NAMESPACE, 'upgrade', '--install', this.#name, CHART, '-f', '-'],
+      ['-n', NAMESPACE, 'upgrade', '--install', this.#name, chart, '-f', '-'],
       JSON.stringify(all),
     );
     this.#values = all;

@@ -16,6 +16,8 @@ zone-a, zone-b and zone-c; see test/kubernetes/kind.yaml. Without KUBECONFIG, it
 on this machine, which needs root, Debian, Go and gcc.
 
   --image NAME:TAG   an image that the nodes have; needed with KUBECONFIG
+  --older-chart DIR, --older-image NAME:TAG
+                     install this earlier release, which the next step upgrades under load
   --steps LIST       after the installation, run only the steps with these words in their names
   --values JSON      more values of the chart, such as {"metadata":{"separate":true}}
   --report FILE      default docs/kubernetes-report.md
@@ -28,6 +30,8 @@ const { values } = parseArgs({
   options: {
     help: { type: 'boolean', default: false },
     image: { type: 'string' },
+    'older-chart': { type: 'string' },
+    'older-image': { type: 'string' },
     steps: { type: 'string' },
     values: { type: 'string', default: '{}' },
     report: { type: 'string', default: join(ROOT, 'docs/kubernetes-report.md') },
@@ -78,6 +82,9 @@ async function main(): Promise<void> {
     values.image ?? 'localhost/azimuth:test',
     JSON.parse(values.values) as object,
   );
+  const { 'older-chart': chart, 'older-image': image } = values;
+  if (chart !== undefined && image !== undefined) release.older = { chart, image };
+  else if (chart !== image) throw new Error('--older-chart and --older-image need each other');
   if (IS_OWN_CLUSTER) await startCluster();
   await createNamespace(release.image);
   try {

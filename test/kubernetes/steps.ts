@@ -34,8 +34,8 @@ type Load = Awaited<ReturnType<Release['underLoad']>>;
 
 export const STEPS: readonly Step[] = [
   { name: 'install', run: install },
+  { name: 'upgrade to this build', run: upgradeToCheckout },
   { name: 'S3 through the Service, zone kill and zone freeze', run: gameDay },
-  { name: 'upgrade', run: (release) => upgrade(release, { podAnnotations: { round: 'first' } }) },
   {
     name: 'power off a zone',
     needsOwnCluster: true,
@@ -83,6 +83,19 @@ async function gameDay(release: Release): Promise<string> {
   const output = await azimuth('gameday --kubernetes --all --seconds 4 --clients 2');
   await release.settle();
   return output.split('\n').slice(1).join('<br>');
+}
+
+async function upgradeToCheckout(release: Release): Promise<string> {
+  const from = release.older?.image ?? 'the same build';
+  release.older = null;
+  const seen = await upgrade(release, { podAnnotations: { round: 'first' } });
+  for (const zone of ZONES) {
+    const image = await kubectl(
+      `get pod azimuth-${zone}-0 -o jsonpath={.spec.containers[0].image}`,
+    );
+    equal(image, release.image);
+  }
+  return `from ${from}: ${seen}`;
 }
 
 async function upgrade(release: Release, values: object): Promise<string> {

@@ -61,6 +61,8 @@ extraVolumes: []
 extraVolumeMounts: []
 # Pod annotations. A change restarts the pods, zone by zone.
 podAnnotations: {}
+# An existing ServiceAccount for servers and gateways, such as one with an IAM role for AWS KMS.
+serviceAccountName: ''
 # Further tolerations of all pods.
 tolerations: []
 # The priority class of all pods.

@@ -128,6 +128,7 @@ export async function callOperation<Name extends OperationName>(
 
 function abortable(clock: Clock, signal: AbortSignal): Clock {
   return {
+    inner: clock,
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),
     schedule: (delayMs, callback) => clock.schedule(delayMs, callback),

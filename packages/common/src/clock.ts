@@ -6,6 +6,8 @@ import { offAbort, onAbort } from './on-abort';
  * its callback must not rely on the clock showing that the deadline has passed.
  */
 export interface Clock {
+  /** The clock that this one wraps, if any. Both run on one thread, and share its scheduler. */
+  readonly inner?: Clock;
   /** Milliseconds since the Unix epoch; may jump. */
   wallMs(): number;
   /** Milliseconds since an arbitrary start; never goes back. */

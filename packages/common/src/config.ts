@@ -45,15 +45,21 @@ export interface GivenSetting {
 }
 
 /** The configuration sources, with the settings file already parsed. */
-export interface LoadedSources extends Omit<ConfigSources, 'file'> {
-  readonly file: Readonly<Record<string, unknown>>;
+export interface LoadedSources extends ConfigSources {
+  readonly fileValues: Readonly<Record<string, unknown>>;
+}
+
+/** Reads the settings file, unless `sources` has its values. @throws StoreError INVALID_ARGUMENT */
+export function loadSources(sources: Partial<LoadedSources>, files: FileSystem): LoadedSources {
+  const { file, fileValues = file === undefined ? {} : readSettings(files, file) } = sources;
+  return { ...sources, fileValues: { ...fileValues } };
 }
 
 /** Looks a setting up: flag > environment > file. Within one source, the first of `names` wins. */
 export function findSetting(
   names: readonly string[],
   field: z.core.$ZodType,
-  { flags = {}, env = {}, file }: LoadedSources,
+  { flags = {}, env = {}, fileValues }: LoadedSources,
   files: FileSystem,
 ): GivenSetting | undefined {
   const fromEnv = (name: string): unknown => {
@@ -63,7 +69,7 @@ export function findSetting(
   return [
     ...names.map((name) => ({ name, origin: 'flag' as const, input: flags[name] })),
     ...names.map((name) => ({ name, origin: 'environment' as const, input: fromEnv(name) })),
-    ...names.map((name) => ({ name, origin: 'file' as const, input: file[name] })),
+    ...names.map((name) => ({ name, origin: 'file' as const, input: fileValues[name] })),
   ].find(({ input }) => input !== undefined);
 }
 
@@ -78,10 +84,10 @@ export function parseConfig<Shape extends z.ZodRawShape>(
   sources: ConfigSources,
   files: FileSystem,
 ): Readonly<z.infer<z.ZodObject<Shape>>> {
-  const file = sources.file === undefined ? {} : { ...readSettings(files, sources.file) };
-  const merged = { ...file };
+  const loaded = loadSources(sources, files);
+  const merged = { ...loaded.fileValues };
   for (const [key, field] of Object.entries(schema.shape)) {
-    const given = findSetting([key], field, { ...sources, file }, files);
+    const given = findSetting([key], field, loaded, files);
     if (given !== undefined) merged[key] = given.input;
   }
   const result = parseSetting(schema, merged, files);
@@ -105,8 +111,8 @@ export function parseSetting<Field extends z.core.$ZodType>(
 }
 
 /**
- * The environment has only text. Returns the first reading of it that the setting accepts: the text
- * itself, JSON such as `8388608` or `true`, or a list with commas.
+ * Parses an environment variable as plain text, as JSON (`8388608`, `true`) or as a comma-separated
+ * list. Returns the first result that the setting's schema accepts.
  */
 function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): unknown {
   const asText = parseSetting(field, text, files);
@@ -130,8 +136,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Reads a JSON file of settings. @throws StoreError INVALID_ARGUMENT */
-export function readSettings(files: FileSystem, path: string): Readonly<Record<string, unknown>> {
+function readSettings(files: FileSystem, path: string): Readonly<Record<string, unknown>> {
   let text: string;
   try {
     text = files.readFileSync(path).toString();

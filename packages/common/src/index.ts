@@ -20,11 +20,11 @@ export { addTo, countEach, getOrAdd, groupBy, inBatches, lowerBound, sumOf } fro
 export {
   environmentName,
   findSetting,
+  loadSources,
   parseConfig,
   parseJson,
   parseSetting,
   readSecret,
-  readSettings,
   secretSchema,
 } from './config';
 export type { ConfigSources, GivenSetting, LoadedSources } from './config';

@@ -58,19 +58,13 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
   });
   const authorizer = new PolicyAuthorizer({ view, accounts, region });
   const providers = new IdentityProviders(config, { ...parts, fetch: fetchProviderDocument });
-  const shared = { ...parts, committer, authorizer, rootKey };
+  const shared = { ...parts, committer, authorizer, rootKey, operatorAccountId: root.accountId };
   const services = [
     iamService({ ...shared, allowsHttpProviders: config.oidcLoopbackHttp }),
     stsService({ ...shared, region, providers, root, revocations }),
   ];
   const queryApi = new QueryApi({ authenticator, services, view, logger });
-  const kmsApi = {
-    ...parts,
-    authenticator,
-    authorizer,
-    kms: keys.kms,
-    operatorAccountId: root.accountId,
-  };
+  const kmsApi = { ...shared, authenticator, kms: keys.kms };
   const file =
     identitiesFile === undefined
       ? null

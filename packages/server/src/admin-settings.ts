@@ -2,9 +2,9 @@ import { relative, sep } from 'node:path';
 
 import {
   invalidArgument,
+  loadSources,
   NODE_CONFIG_SHAPE,
   parseConfig,
-  readSettings,
   StoreError,
 } from '@azimuth/common';
 import type { ConfigSources, FileSystem, HostPort } from '@azimuth/common';
@@ -42,7 +42,6 @@ export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadat
   readonly rootKey?: Buffer | undefined;
   readonly rootAccessKeyId?: string;
   readonly isRootAccessKeyUnproven?: boolean;
-  /** The data directory of the server. */
   readonly data?: string;
   /** The server that these settings come from. `address` is its admin port at the last startup. */
   readonly server?: {
@@ -95,7 +94,7 @@ export function adminIdentityOf(
  */
 export function readAdminSettings(sources: ConfigSources, host: Host): AdminSettings {
   const { file } = sources;
-  if (file !== undefined && 'tlsDirectory' in readSettings(host.files, file)) {
+  if (file !== undefined && 'tlsDirectory' in loadSources({ file }, host.files).fileValues) {
     const settings = parseConfig(identitySchema, { file }, host.files);
     return { ...settings, tls: loadTlsMaterial(host.files, settings.tlsDirectory) };
   }

@@ -1,6 +1,7 @@
 import {
   formatAddress,
   isPortFree,
+  loadSources,
   startAdminServer,
   startService,
   StoreError,
@@ -24,13 +25,7 @@ import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
 import { diskPaths, readDisks, requireOwnDisks } from './server-disks';
 import { ServerRoles } from './server-roles';
-import { readState } from './server-state';
-import {
-  bootstrapWarnings,
-  inputsOf,
-  logWarnings,
-  resolveSettings,
-} from './settings/resolve-settings';
+import { inputsOf, logWarnings, resolveSettings } from './settings/resolve-settings';
 import type { Settings } from './settings/resolve-settings';
 import { planStartup } from './startup-plan';
 import type { StartupPlan } from './startup-plan';
@@ -58,11 +53,12 @@ export interface RunningServer extends Service {
  *   ALREADY_EXISTS when this server is running at another address.
  */
 export async function runServer(
-  sources: ConfigSources,
+  configSources: ConfigSources,
   host: Host,
   workerCommand?: WorkerCommand,
 ): Promise<RunningServer> {
   const { files } = host;
+  const sources = loadSources(configSources, files);
   if (isStaticNode(sources, host)) return startStaticNodes(sources, host);
   const config = parseServerConfig(sources, host);
   const launch =
@@ -70,10 +66,10 @@ export async function runServer(
   const settings = await resolveSettings(sources, files, config.roles, config);
   const ports = portsOf(config, settings);
   await requireFreePorts(host.network, config, Object.values(ports));
+  const found = readDirectories(files, config, await readDisks(diskPaths(config), host));
   // Refuse a build too old for the stored metadata now, before a replica replays part of its log.
   const { requireApplyVersion } = await import('@azimuth/catalog');
-  requireApplyVersion(readState(files, config.data)?.applyVersion);
-  const found = readDirectories(files, config, await readDisks(diskPaths(config), host));
+  requireApplyVersion(found.state?.applyVersion);
   const plan = planStartup(config, found);
   const { disks } = found;
   const isNewSecret = config.clusterSecret.length === 0 && !hasStoredSecret(files, config.data);
@@ -96,7 +92,6 @@ export async function runServer(
     onClose(() => started?.stop() ?? nodes.close());
     onClose(() => tunnels.close());
     if (state.current.cluster === null) await findCluster(context);
-    logWarnings(logger, bootstrapWarnings(settings, state.cluster));
     await context.certificates.refresh();
     // Check the disks again: the server may have joined a cluster that they do not belong to.
     requireOwnDisks(config, state.current, disks.found, disks.unread);
@@ -108,7 +103,6 @@ export async function runServer(
       roles.supervise(stopped.signal),
       adoptRootKey(context, stopped.signal),
     ]);
-    // Nothing supervises the roles any more, so the service manager has to restart the server.
     running.catch((error: unknown) => {
       if (stopped.signal.aborted) return;
       context.logger.error({ error }, 'the supervision of the roles has failed; exiting');
@@ -167,15 +161,15 @@ function adminTunnelsOf(context: ServerContext): AdminTunnels {
 }
 
 /** A server's ports. Peers derive them from `port`, so only S3 and console can be overridden. */
-function portsOf({ port, roles }: ServerConfig, settings: Settings) {
-  const gateway = roles.includes('gateway') ? inputsOf(settings, 'gateway') : {};
+function portsOf({ port }: ServerConfig, settings: Settings) {
+  const gateway = inputsOf(settings, 'gateway');
   return {
-    s3: Number(gateway['httpPort'] ?? port),
+    s3: Number(gateway['httpPort']),
     metadata: port + PORT_OFFSETS.metadata,
     storage: port + PORT_OFFSETS.storage,
     shards: port + PORT_OFFSETS.shards,
     admin: port + PORT_OFFSETS.admin,
-    console: Number(gateway['consolePort'] ?? port + PORT_OFFSETS.console),
+    console: Number(gateway['consolePort']),
   };
 }
 

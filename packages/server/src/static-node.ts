@@ -31,6 +31,7 @@ const listSchema = z.object({
   nodes: z.array(z.object({ role: z.enum(ROLES), config: z.string().min(1) })).optional(),
 });
 const listAdminSchema = z.object(NODE_CONFIG_SHAPE).pick({ host: true, adminPort: true });
+const fileOnly = (sources: ConfigSources): ConfigSources => ({ ...sources, flags: {}, env: {} });
 
 interface StaticNode {
   readonly role: NodeRole;
@@ -44,7 +45,7 @@ export function isStaticNode(sources: ConfigSources, host: Host): boolean {
   return data === null || (data === undefined && nodeId !== undefined);
 }
 
-/** Returns the one role of a static node. @throws StoreError INVALID_ARGUMENT */
+/** The role of a node configured by `nodeId`, not `data`. @throws StoreError INVALID_ARGUMENT */
 export function staticRoleOf(sources: ConfigSources, host: Host): NodeRole {
   return required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
 }
@@ -56,7 +57,7 @@ export function startStaticNodes(sources: ConfigSources, host: Host) {
   checkProcessor(host.process.createLogger('warn', { role: 'server' }));
   return startService(async (onClose) => {
     if (listed !== undefined) {
-      const config = parseConfig(listAdminSchema, { file: sources.file }, host.files);
+      const config = parseConfig(listAdminSchema, fileOnly(sources), host.files);
       const listen = { host: config.host, port: config.adminPort };
       const admin = await startAdminServer(nodes.endpoints(), listen, host);
       onClose(() => admin.close());
@@ -77,8 +78,9 @@ export function startStaticNodes(sources: ConfigSources, host: Host) {
 }
 
 /** Returns the nodes that the settings file lists, in startup order; undefined without a list. */
-function listedNodes({ file, env = {} }: ConfigSources, host: Host): StaticNode[] | undefined {
-  return parseConfig(listSchema, { file }, host.files)
+export function listedNodes(sources: ConfigSources, host: Host): StaticNode[] | undefined {
+  const { env = {} } = sources;
+  return parseConfig(listSchema, fileOnly(sources), host.files)
     .nodes?.toSorted((a, b) => ROLES.indexOf(a.role) - ROLES.indexOf(b.role))
     .map(({ role, config }) => ({ role, sources: { file: config, env } }));
 }

@@ -44,6 +44,7 @@ it.each([
   [{ storage: 1 }, /settings.json: storage/],
   [{ metadata: { whenEmpty: 'bootstrap' } }, /metadata.whenEmpty: the server derives it/],
   [{ metadata: { scrubPeriodMs: 1 } }, /metadata.scrubPeriodMs: Too small/],
+  [{ metadata: { bulkMode: 'secure' } }, /metadata.bulkMode: this role does not use it/],
   [{ buckets: 'photos,Reports' }, /buckets.1: not a valid bucket name/],
   [{ data: undefined, nodeId: 'a', roles: ['storage', 'gateway'] }, /a static node has one role/],
 ])('rejects %j before it writes anything', async (settings, message) => {
@@ -98,10 +99,26 @@ it('only warns of variables that set nothing, such as those of a Kubernetes Serv
   expect(warnings).toEqual(['ignored AZIMUTH_ROOTKEY', 'ignored AZIMUTH_CONSOLE_PORT']);
 });
 
-it('warns of a given value that the cluster overrides, but not of a default', async () => {
-  const cluster = { clusterId: '', region: 'eu', indexGroups: 4, metadataPeers: [] };
-  const warnings = bootstrapWarnings(await resolve({ region: 'us' }), cluster);
-  expect(warnings).toMatchObject([{ setting: 'region' }]);
+it.each([
+  [{}, []],
+  [{ region: 'eu', profile: '4+2', inlineBytesMax: 0 }, []],
+  [{ region: 'us', profile: '2+1' }, ['region', 'profile']],
+  [{ metadata: { inlineBytesMax: 1 } }, ['metadata.inlineBytesMax']],
+])('warns when the cluster has other bootstrap settings than %j', async (given, names) => {
+  const cluster = { region: 'eu', erasureProfile: { k: 4, m: 2 }, inlineBytesMax: 0 };
+  const warnings = bootstrapWarnings(await resolve(given), cluster);
+  expect(warnings.map(({ setting }) => setting)).toEqual(names);
+});
+
+it('reads the file once, so that an edit cannot apply to half of the settings', async () => {
+  const file = fileWith({ port: 7000 });
+  const readFileSync = jest.fn((path: string) => systemFiles.readFileSync(path));
+  await explainSettings({ file }, { ...systemHost, files: { ...systemFiles, readFileSync } });
+  expect(readFileSync.mock.calls.filter(([path]) => path === file)).toHaveLength(1);
+});
+
+it('says how to show the settings of listed nodes', async () => {
+  await expect(explain({ nodes: [] })).rejects.toThrow('--roles ROLE --config FILE');
 });
 
 it('lets a static node set what a server manages', async () => {

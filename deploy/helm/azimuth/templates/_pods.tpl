@@ -108,6 +108,9 @@ metadata:
 spec:
   {{- include "azimuth.pod" .root | nindent 2 }}
   {{- include "azimuth.tolerations" (list .root $isStateful) | nindent 2 }}
+  {{- with $values.serviceAccountName }}
+  serviceAccountName: {{ . | quote }}
+  {{- end }}
   automountServiceAccountToken: false
   shareProcessNamespace: {{ $values.gameDay.enabled }}
   terminationGracePeriodSeconds: 70

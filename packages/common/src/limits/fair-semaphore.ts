@@ -13,8 +13,8 @@ export interface FairSemaphoreOptions {
   /** The fraction of the permits not held by others that one account may hold. Default: 1/2. */
   readonly share?: number | ((account: string) => number);
   /**
-   * How many callers of one holder may wait; twice as many for all members of an account together.
-   * Leave it out when the callers are limited.
+   * Maximum queued callers per holder, such as an access key. All holders of one account together
+   * may queue twice as many. Omit it if something else bounds the number of callers.
    */
   readonly waitingMax?: number;
 }
@@ -56,7 +56,7 @@ class Queue {
   /** Monotonic time at which a caller with a timeout last got its permits. */
   advancedMs = -Infinity;
 
-  /** @param levels the path from this queue to that of the waiter's holder */
+  /** Adds a waiter to the subqueue at the given path, or to this queue if the path is empty. */
   add(waiter: Waiter, [level, ...rest]: readonly string[]): void {
     this.size += 1;
     if (level === undefined) this.waiters.add(waiter);
@@ -111,10 +111,10 @@ export class FairSemaphore {
   }
 
   /**
-   * Resolves with a function that gives the permits back. A caller that needs more than all permits
-   * runs alone.
+   * Waits for permits, and resolves with a function that releases them. A caller that wants more
+   * permits than exist runs alone.
    *
-   * @param holder an account or a member; absent for work of the system, which may take all permits
+   * @param holder an account, or a name from `memberOf`; absent for system work, which has no cap
    * @throws StoreError OVERLOADED when too many callers of the holder wait, or after `timeout`;
    *   CANCELLED when `signal` aborts first
    */
@@ -139,8 +139,8 @@ export class FairSemaphore {
   }
 
   /**
-   * Like `acquire`, for a semaphore that sheds load and has no queue. Shares are rounded up,
-   * because a rejection costs the caller more than a wait.
+   * Like `acquire`, but throws instead of queueing. The holder's fair share of the permits is
+   * rounded up, because a rejection costs the caller more than a wait.
    *
    * @throws StoreError OVERLOADED when the permits are not free, or exceed the holder's share
    */
@@ -149,8 +149,7 @@ export class FairSemaphore {
     const { name = 'permits', permits } = this.#options;
     for (const level of levelsOf(holder)) {
       const held = this.#held.of(level);
-      const heldMax =
-        held === 0 ? permits - this.#held.total : Math.ceil(this.#held.limitOf(level));
+      const heldMax = Math.min(Math.ceil(this.#shareOf(level)), held + permits - this.#held.total);
       if (held + wanted > heldMax) throw limitReached(`${name}OfSender`, held, heldMax);
     }
     this.#held.add(holder, wanted);
@@ -261,9 +260,12 @@ export class FairSemaphore {
     return next;
   }
 
-  /** True when `wanted` more permits fit the holder's share, or it holds none yet (F2). */
   #isInShare(holder: string, wanted: number): boolean {
-    const held = this.#held.of(holder);
-    return held === 0 || held + wanted <= this.#held.limitOf(holder);
+    return this.#held.of(holder) + wanted <= this.#shareOf(holder);
+  }
+
+  /** The most permits that a holder may hold. Its first acquisition is exempt from shares (F2). */
+  #shareOf(holder: string): number {
+    return this.#held.of(holder) === 0 ? Infinity : this.#held.limitOf(holder);
   }
 }

@@ -13,7 +13,7 @@ const PAUSE_MS_MAX = 1_000;
 const BACKGROUND_SLICE_MS = 4;
 /** The pause of background work, as a multiple of its CPU time (T4). */
 const BACKGROUND_PAUSE_FACTOR = 2;
-/** Most work units (up to 2 ms each) per account or request in one event loop iteration (T5). */
+/** Most short steps (up to 2 ms) that an account or request runs per event loop iteration (T5). */
 const STEPS_PER_ROUND_MAX = 8;
 
 /** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
@@ -21,16 +21,17 @@ type Flow = string | object;
 
 /** A long computation that runs in short, synchronous pieces. Rejects when its signal aborts. */
 export interface BackgroundTask {
-  /** Runs one piece, as soon as the account has CPU time. */
+  /** Runs one synchronous piece of the task when its account's CPU share allows. */
   run<T>(piece: () => T): Promise<T>;
-  /** Drains a lazy iterator, with one piece for each item. */
+  /** Collects an iterator's items, computing each one as a separately scheduled piece of work. */
   collect<T>(items: Iterator<T>): Promise<T[]>;
 }
 
 const schedulers = new WeakMap<Clock, ThreadScheduler>();
 
-/** Returns the scheduler that all users of `clock` share. */
+/** Returns the one scheduler of the thread on which `clock` runs its timers. */
 export function schedulerOf(clock: Clock): ThreadScheduler {
+  if (clock.inner !== undefined) return schedulerOf(clock.inner);
   return getOrAdd(schedulers, clock, () => new ThreadScheduler(clock));
 }
 
@@ -60,7 +61,7 @@ export class ThreadScheduler {
   /** The callers in the run queue whose flow is not paused. */
   #runnableCount = 0;
   #scheduledCount = 0;
-  /** Usage in the current event loop iteration: when its first slice began, and steps by flow. */
+  /** This event loop iteration: the start of its first time slice, and each flow's work units. */
   #round: { startMs: number | null; readonly steps: Map<Flow, number> } | null = null;
 
   constructor(clock: Clock) {
@@ -82,8 +83,8 @@ export class ThreadScheduler {
   }
 
   /**
-   * Admits a step: work of bounded cost, such as a chunk of a body, that is counted and not timed.
-   * Returns undefined when it may run at once.
+   * Admits one small unit of work, such as a body chunk. Each flow may run `STEPS_PER_ROUND_MAX` of
+   * them per scheduling round. Returns a promise to wait for, or undefined to run at once.
    */
   step(flow: Flow): Promise<void> | undefined {
     const { steps } = this.#currentRound();
@@ -121,7 +122,7 @@ export class ThreadScheduler {
     while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
       this.#scheduledCount += 1;
       let [flow, startMs]: [Flow | null, number] = [null, 0];
-      // Time the caller with two immediates: between them, Node runs only its continuations.
+      // One immediate resumes a caller, and the next measures it: nothing else runs in between.
       this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];
@@ -133,7 +134,7 @@ export class ThreadScheduler {
     }
   }
 
-  /** Resumes the next runnable caller, and returns its flow; null when none may run now. */
+  /** Resumes the next waiting caller and returns its account or request; null if none may run. */
   #beginSlice(): Flow | null {
     for (const [flow, queue] of this.#runQueue) {
       const [resume] = queue;

@@ -28,7 +28,6 @@ const POLL_INTERVAL_MS = 250;
  */
 const HARMLESS_HOST = /^(127\.0\.0\.1|198\.1[89]\.\d{1,3}\.\d{1,3})$/;
 
-/** The current faults of this process. */
 export interface FaultSource {
   current(): Faults;
   close(): void;
@@ -76,7 +75,7 @@ export function openFaults(
 /** Returns `clock` with its wall time shifted by the injected `wallOffsetMs`, if any. */
 export function steppedClock(clock: Clock, faults: FaultSource | null): Clock {
   if (faults === null) return clock;
-  return { ...clock, wallMs: () => clock.wallMs() + faults.current().wallOffsetMs };
+  return { ...clock, inner: clock, wallMs: () => clock.wallMs() + faults.current().wallOffsetMs };
 }
 
 /** The kinds of disk I/O for fault injection. `sync` needs no space, so a full disk allows it. */

@@ -63,6 +63,7 @@ export class ErrorBoundary {
       }
     };
     return {
+      inner: clock,
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
       sleep: (delayMs, signal) => clock.sleep(delayMs, signal),

@@ -1,4 +1,4 @@
-import { AssertionError, onAbort, systemClock, throwDeferred } from '@azimuth/common';
+import { AssertionError, onAbort, schedulerOf, systemClock, throwDeferred } from '@azimuth/common';
 import { Registry } from 'prom-client';
 
 import { ErrorBoundary } from '../../src/http/error-boundary';
@@ -96,4 +96,10 @@ describe('a bug in a gateway', () => {
     expect(log.lines).toEqual([expect.stringMatching(/^internal error .*a bug.*error-boundary/)]);
     expect(await countOf(registry)).toBe(1);
   });
+});
+
+it('schedules the requests of a gateway together with the other work of its thread', () => {
+  const clock = new ManualClock();
+  const guarded = new ErrorBoundary(new LogLines(), new Registry()).guardTimers(clock);
+  expect(schedulerOf(guarded)).toBe(schedulerOf(clock));
 });

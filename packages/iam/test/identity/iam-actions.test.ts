@@ -29,6 +29,7 @@ function run(line: string, accountId = OWN): string {
       random,
       rootKey: { encryptionKeys: () => Buffer.alloc(32) } as unknown as RootKey,
       allowsHttpProviders: false,
+      operatorAccountId: '',
       storesLineage: true,
     });
     changes.push(...outcome.changes);

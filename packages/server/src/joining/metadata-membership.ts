@@ -11,6 +11,7 @@ import { ownPeer } from '../server-context';
 import type { ServerContext } from '../server-context';
 import { requiredDisks } from '../server-disks';
 import { withoutReplica } from '../server-state';
+import { bootstrapWarnings, logWarnings } from '../settings/resolve-settings';
 import { startNode } from '../start-node';
 import { contactsOf, peerOf } from './first-step';
 import { isDisplaced, membershipStep, wantedMember } from './membership-step';
@@ -76,6 +77,7 @@ export async function followMembership(
       if (metadataNodes.length > 0) await follow(context, metadataNodes, known, client);
       if (nodes.waitsFor === WAITS_FOR_NODE) nodes.waitsFor = null;
       await reportLostHistory(context, client);
+      if (since === 0) warnOfBootstrapSettings(context, response.map.settings);
       since = response.version;
     } catch (error) {
       contacts.isDisconnected = true;
@@ -88,6 +90,12 @@ export async function followMembership(
     }
   }
   await client.close();
+}
+
+function warnOfBootstrapSettings(context: ServerContext, stored: object | undefined): void {
+  const whenAbsent = { canGrow: false, survive: 'zone', lifecycleDaySeconds: 86_400 };
+  const cluster = { ...whenAbsent, ...stored, ...context.state.cluster };
+  logWarnings(context.logger, bootstrapWarnings(context.settings, cluster));
 }
 
 /**
@@ -174,8 +182,8 @@ async function follow(
 }
 
 /**
- * Promotes this index host when its zone has lost its voter, or removes this voter when it is
- * surplus. A surplus arises because all initial members vote, whatever their zones.
+ * Makes this node a root voter if it hosts only index groups and its zone has lost its voter.
+ * Removes it if it is a surplus voter, as can happen because all bootstrap members vote.
  */
 async function balanceVotes(
   members: readonly MetadataNodeEntry[],

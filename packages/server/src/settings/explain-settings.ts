@@ -1,10 +1,10 @@
-import { traitsOf } from '@azimuth/common';
+import { invalidArgument, loadSources, traitsOf } from '@azimuth/common';
 import type { ConfigSources } from '@azimuth/common';
 import type { Host } from '@azimuth/runtime';
 
 import { parseServerConfig } from '../server-config';
 import { readState } from '../server-state';
-import { isStaticNode, staticRoleOf } from '../static-node';
+import { isStaticNode, listedNodes, staticRoleOf } from '../static-node';
 import { bootstrapWarnings, resolveSettings } from './resolve-settings';
 
 /**
@@ -13,7 +13,10 @@ import { bootstrapWarnings, resolveSettings } from './resolve-settings';
  *
  * @throws StoreError INVALID_ARGUMENT for settings that a server rejects
  */
-export async function explainSettings(sources: ConfigSources, host: Host) {
+export async function explainSettings(configSources: ConfigSources, host: Host) {
+  const sources = loadSources(configSources, host.files);
+  if (listedNodes(sources, host) !== undefined)
+    throw invalidArgument('this file lists nodes', 'show each with --roles ROLE --config FILE');
   const server = isStaticNode(sources, host) ? null : parseServerConfig(sources, host);
   const roles = server?.roles ?? [staticRoleOf(sources, host)];
   const resolved = await resolveSettings(sources, host.files, roles, server);
@@ -21,7 +24,7 @@ export async function explainSettings(sources: ConfigSources, host: Host) {
   const stored: Record<string, unknown> = state?.cluster
     ? { ...state.cluster, name: state.name, zone: state.zone }
     : {};
-  // Prefer the parsed top-level values, which include the machine-dependent defaults.
+  // Show the parsed server config's values first: only they include machine-dependent defaults.
   const topLevel: Record<string, unknown> = { ...server, ...stored };
   const active = resolved.all.filter(({ isActive }) => isActive);
   const settings = active.map(({ name, field, given, value }) => {

@@ -1,13 +1,15 @@
 /**
- * Resolves the sources against the schema, once for each startup. A setting takes effect or is
- * rejected. What release 1.0 tolerated gets a warning instead; see decision 51.
+ * Merges and validates the settings from all sources at startup. Invalid or ineffective settings
+ * are rejected, or only cause a warning if release 1.0 tolerated them; see decision 51.
  */
+import { isDeepStrictEqual } from 'node:util';
+
 import {
   environmentName,
   findSetting,
   invalidArgument,
+  loadSources,
   parseSetting,
-  readSettings,
   traitsOf,
 } from '@azimuth/common';
 import type {
@@ -21,8 +23,14 @@ import type {
 import { ROLES } from '../roles';
 import type { NodeRole } from '../roles';
 import type { ServerConfig } from '../server-config';
-import type { KnownCluster } from '../server-state';
-import { derivedDefaults, isShared, loadSchema, managedBy } from './settings-schema';
+import {
+  derivedDefaults,
+  isSettable,
+  isShared,
+  isUnused,
+  loadSchema,
+  managedBy,
+} from './settings-schema';
 import type { SettingDefinition } from './settings-schema';
 
 interface Setting extends SettingDefinition {
@@ -35,7 +43,7 @@ interface Setting extends SettingDefinition {
   readonly value: unknown;
   /** The validation errors. They never quote the value. */
   readonly errors: readonly string[];
-  /** False in the section of a role that this server does not have. */
+  /** False if the setting belongs to a role that this server does not run. */
   readonly isActive: boolean;
 }
 
@@ -54,7 +62,7 @@ export interface Settings {
 /**
  * Finds and validates the value of each setting.
  *
- * @param server the top-level settings; null for a static node, which has only `roles` of them
+ * @param server the top-level settings; null for a single-role node without a data directory
  * @throws StoreError INVALID_ARGUMENT that names the unknown, managed or invalid settings
  */
 export async function resolveSettings(
@@ -64,26 +72,24 @@ export async function resolveSettings(
   server: ServerConfig | null,
 ): Promise<Settings> {
   const schema = await loadSchema();
-  const file = sources.file === undefined ? {} : readSettings(files, sources.file);
-  const loaded = { ...sources, file: flatten(file), flags: flatten(sources.flags ?? {}) };
-  const unknown = Object.keys(loaded.file).filter((name) => !definitionOf(schema, name));
+  const { fileValues, flags = {} } = loadSources(sources, files);
+  const loaded = { ...sources, fileValues: flatten(fileValues), flags: flatten(flags) };
+  const unknown = Object.keys(loaded.fileValues).filter((name) => !definitionOf(schema, name));
   if (unknown.length > 0)
     throw invalidArgument(`unknown settings in ${sources.file ?? ''}: ${unknown.join(', ')}`);
 
   const defaults = server === null ? {} : derivedDefaults(server);
-  const settable = schema.filter((each) =>
-    server === null ? each.section !== null || each.key === 'roles' : !managedBy(each),
-  );
+  const settable = schema.filter((each) => isSettable(each, server === null));
   const all = settable.map((definition): Setting => {
     const { name, section, key, field } = definition;
     const names = name in defaults || section === null ? [name] : [name, key];
-    const given = findSetting(names, field, loaded, files);
+    const isActive = section === null || roles.includes(section);
+    const given = isActive ? findSetting(names, field, loaded, files) : undefined;
     const input = given === undefined ? defaults[name] : given.input;
     const { data: value, error } = parseSetting(field, input, files);
     const errors = (error?.issues ?? []).map(
       ({ path, message }) => `${[given?.name ?? key, ...path].join('.')}: ${message}`,
     );
-    const isActive = section === null || roles.includes(section);
     return { ...definition, names, given, input, value, errors, isActive };
   });
 
@@ -99,18 +105,19 @@ export async function resolveSettings(
   return { all, warnings };
 }
 
-/** Returns the section of a role, by key, without the defaults that the role applies itself. */
+/** Returns a role's raw setting values by key, without the role's own defaults. */
 export function inputsOf({ all }: Settings, role: NodeRole): Record<string, unknown> {
   const inputs = all.filter(({ section, input }) => section === role && input !== undefined);
   return Object.fromEntries(inputs.map(({ key, input }) => [key, input]));
 }
 
-/** Returns a warning for each given value that differs from that of the cluster. */
-export function bootstrapWarnings({ all }: Settings, cluster: KnownCluster): SettingWarning[] {
-  return all.flatMap(({ name, given, value }) => {
-    if (name !== 'region' && name !== 'indexGroups') return [];
-    if (given === undefined || value === cluster[name]) return [];
-    const reason = `the cluster was bootstrapped with ${cluster[name]}`;
+/** Warns of each bootstrap-only setting whose given value differs from its field in `cluster`. */
+export function bootstrapWarnings({ all }: Settings, cluster: object): SettingWarning[] {
+  return all.flatMap(({ name, key, field, given, value }) => {
+    if (given === undefined || traitsOf(field).isBootstrapOnly !== true) return [];
+    const actual: unknown = Reflect.get(cluster, key === 'profile' ? 'erasureProfile' : key);
+    if (actual === undefined || isDeepStrictEqual(value, actual)) return [];
+    const reason = `it applies only at bootstrap, and the cluster has ${JSON.stringify(actual)}`;
     return { kind: 'ignored', setting: name, reason };
   });
 }
@@ -149,10 +156,10 @@ function isTolerated({ section, key, given }: Setting): boolean {
 function ignoredSettings(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],
-  { file, flags = {} }: LoadedSources,
+  { fileValues, flags = {} }: LoadedSources,
 ): SettingWarning[] {
   const read = new Set(all.flatMap(({ names }) => names));
-  return [...Object.entries(file), ...Object.entries(flags)]
+  return [...Object.entries(fileValues), ...Object.entries(flags)]
     .filter(([name, value]) => value != null && !read.has(name))
     .map(([name]) => ignore(name, definitionOf(schema, name)));
 }
@@ -178,6 +185,7 @@ function ignore(setting: string, definition: SettingDefinition | undefined): Set
 function whyIgnored(definition: SettingDefinition | undefined): string {
   if (definition === undefined) return 'no such setting';
   if (definition.section === null) return 'a static node does not have it';
+  if (isUnused(definition)) return 'this role does not use it';
   const source = managedBy(definition);
   if (source === undefined) return `set ${definition.name} instead`;
   return `the server derives it from the top-level setting ${source}`;

@@ -13,7 +13,7 @@ export interface SettingDefinition {
   readonly name: string;
   /** The role whose section holds the setting; null at the top level. */
   readonly section: NodeRole | null;
-  /** The name within the section, which is also the name in release 1.0. */
+  /** The setting's name without its section, such as `scrubPeriodMs`, as release 1.0 names it. */
   readonly key: string;
   readonly field: z.ZodType;
 }
@@ -43,8 +43,10 @@ const MANAGED = {
   dataDirectory: 'data',
   diskPaths: 'disks',
   usedDiskPaths: 'disks',
-  diskSharers: 'disks',
 } satisfies Record<string, keyof ServerConfig>;
+
+/** Fields of the role schemas on which an operator's value would have no effect. */
+const UNUSED = ['metadata.bulkMode', 'metadata.rootKey', 'storage.rootKey', 'storage.diskSharers'];
 
 /** The role settings that a server computes. The type keeps it from overriding any others. */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
@@ -74,21 +76,31 @@ export function managedBy({ section, key }: SettingDefinition): string | undefin
   return section === null ? undefined : sources[key];
 }
 
+export function isUnused({ name }: SettingDefinition): boolean {
+  return UNUSED.includes(name);
+}
+
+/** True when an operator's value takes effect, on a server or on a node run by `azimuth ROLE`. */
+export function isSettable(setting: SettingDefinition, isStaticNode: boolean): boolean {
+  if (isUnused(setting)) return false;
+  return isStaticNode ? setting.section !== null || setting.key === 'roles' : !managedBy(setting);
+}
+
 /** True for a key that means the same in every section that has it. */
 export function isShared(key: string): boolean {
   return key in NODE_CONFIG_SHAPE || key in KEY_SERVER_SHAPE;
 }
 
 /**
- * Role defaults derived from top-level settings. Only a `ROLE.KEY` name overrides them. Release 1.0
- * ignored the bare keys, so honouring those could move a port at an upgrade.
+ * Role defaults derived from top-level settings. Only a qualified name (`gateway.httpPort`)
+ * overrides one. Release 1.0 ignored plain `httpPort`, so honouring it could move a port.
  */
 export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<string, unknown> {
   return {
     'gateway.httpPort': port,
     'gateway.consolePort': port + PORT_OFFSETS.console,
     'metadata.canGrow': true,
-    // The default profile fits a cluster of three servers with this many disks each.
+    // The default assumes three servers: 2+1 needs one disk on each, and 4+2 needs two.
     'metadata.erasureProfile': profile ?? (disks.length < 2 ? { k: 2, m: 1 } : { k: 4, m: 2 }),
   };
 }

@@ -26,7 +26,7 @@ export interface IndexAuditOptions {
   /** True after a clean shutdown, when totals that differ from the entries mean corruption. */
   readonly isExact: boolean;
   /** Reads a shard whose record seems to be missing, so that it is reported for repair. */
-  check(location: ShardLocation): Promise<void>;
+  check(location: ShardLocation): Promise<unknown>;
 }
 
 /**
@@ -52,7 +52,7 @@ export class IndexAudit {
   }
 
   /**
-   * Reads about `keys` keys and file names. Returns true at the end.
+   * Audits about `keys` more index keys and file names. Returns true when the audit is complete.
    *
    * @throws StoreError STATE_CORRUPT when the index must be rebuilt
    */

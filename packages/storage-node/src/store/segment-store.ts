@@ -26,22 +26,15 @@ import { ShardIndex } from '../index/shard-index';
 import type { IndexChange } from '../index/shard-index';
 import { Findings } from '../scrubber/findings';
 import type { Finding } from '../scrubber/findings';
-import { scrubUnits, visitFiles } from '../scrubber/scrub-units';
+import { scrubUnit, scrubUnits } from '../scrubber/scrub-units';
 import type { ScrubSource } from '../scrubber/scrubber';
 import { OwnSegmentWriter, WRITE_BYTES } from '../segment/own-segment-writer';
 import { RunDirectories } from '../segment/run-directories';
-import {
-  entryBytes,
-  FOOTER_ENTRY_BYTES,
-  ownSegmentBytes,
-  recordBytes,
-} from '../segment/segment-format';
+import { FOOTER_ENTRY_BYTES, ownSegmentBytes, recordBytes } from '../segment/segment-format';
 import type { RecordHead } from '../segment/segment-format';
 import { SegmentLog } from '../segment/segment-log';
 import type { Appended, SegmentContext } from '../segment/segment-log';
-import { readSegment } from '../segment/segment-scan';
 import { SEGMENT_DIRECTORY, SegmentTable } from '../segment/segment-table';
-import type { SegmentName } from '../segment/segment-table';
 import { shardName } from '../segment/shard-id';
 import type { ShardId } from '../segment/shard-id';
 import { hasIntactTrailer, readTable } from '../segment/stored-record';
@@ -260,7 +253,7 @@ export class SegmentStore implements ScrubSource {
       const location = await this.#locateOrReport(id);
       if (location === null && !this.#findings.has(id)) return;
       if (location?.segmentKind === 'shared') await this.#maintenance?.admitDelete();
-      // A record may exist without an index entry. The tombstone keeps it dead in a rebuild.
+      // Write a tombstone even for an unindexed shard, or an index rebuild could resurrect it.
       const attributes = { ...(location?.attributes ?? NO_ATTRIBUTES), shardSizeBytes: 0 };
       const head: RecordHead = { kind: 'tombstone', id, attributes };
       const { entry } = await this.#append(head, [], Buffer.alloc(0));
@@ -311,8 +304,8 @@ export class SegmentStore implements ScrubSource {
   }
 
   /**
-   * The shards and bytes of each placement group. It reads only counters. After a crash, they lack
-   * the last changes before it, until the store `isAudited`.
+   * Returns the shard and byte counters of each placement group. After a crash, they may miss the
+   * latest changes until `isAudited` is true.
    */
   groupTotals(): Readonly<Record<'shardCounts' | 'groupBytes', ReadonlyMap<number, number>>> {
     return this.#index.totals;
@@ -340,7 +333,7 @@ export class SegmentStore implements ScrubSource {
         return;
       }
       await this.#maintenance?.round().catch((error: unknown) => {
-        // Stay read-only until reopened: LevelDB errors are sticky, and end the index audit early.
+        // LevelDB keeps failing after such an error, so make the disk read-only until it reopens.
         if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#requestIndexRebuild(error) : error;
@@ -355,28 +348,12 @@ export class SegmentStore implements ScrubSource {
   }
 
   scrubSegment(number: number, throttle: (bytes: number) => Promise<void>): Promise<void> {
-    return visitFiles(this.#context, number, async (file) => {
-      if (!this.#isClosed) await this.#scrubFile(file, throttle);
-    });
-  }
-
-  async #scrubFile(name: SegmentName, throttle: (bytes: number) => Promise<void>): Promise<void> {
-    const { number } = name;
-    const content = await this.#table.withFile(name, (file) =>
-      readSegment(file, { diskId: this.diskId, segment: number }),
-    );
-    if (content === null) return;
-    const entries = this.#log.openEntries(number) ?? content.entries;
-    for (const entry of entries) {
-      if (this.#isClosed) return;
-      if (entry.kind === 'tombstone') continue;
-      await this.#restoreIfLost(locationOf(name, entry));
-      const current = await this.#locateOrReport(entry.id);
-      if (current?.segment !== number || current.offsetBytes !== entry.offsetBytes) continue;
-      await this.#readsIntact(current);
-      this.#options.observer.scrubbed(entryBytes(entry));
-      await throttle(entryBytes(entry));
-    }
+    const verified = (bytes: number): Promise<void> => {
+      this.#options.observer.scrubbed(bytes);
+      return throttle(bytes);
+    };
+    const access = { ...this.#maintenanceAccess(), isClosed: () => this.#isClosed, verified };
+    return scrubUnit(access, number);
   }
 
   /** Aborts uploads, waits for running operations and closes the store. */
@@ -582,24 +559,6 @@ export class SegmentStore implements ScrubSource {
     return isIntact === false ? 'record trailer' : null;
   }
 
-  /** Restores a record's index entry if the index has lost it (X1 of `shard-index.ts`). */
-  async #restoreIfLost(location: ShardLocation): Promise<void> {
-    if (!(await this.#isLost(location))) return;
-    await this.#exclusive(location.id, async () => {
-      const isRemoved = (await this.#table.withFile(segmentOf(location), (f) => f.size())) === null;
-      if (!isRemoved && (await this.#isLost(location))) await this.#restore(location);
-    });
-  }
-
-  async #isLost({ id, sequence }: ShardLocation): Promise<boolean> {
-    try {
-      return (await this.#index.newestSequence(id)) < sequence;
-    } catch (error) {
-      if (!hasCode(error, 'SHARD_CORRUPT')) throw error;
-      return false;
-    }
-  }
-
   /** Adds a lost entry to the index. The caller must hold the shard's lock. */
   async #restore(location: ShardLocation): Promise<void> {
     const { diskId } = this;
@@ -631,8 +590,9 @@ export class SegmentStore implements ScrubSource {
       compacted: (freedBytes) => observer.compacted(freedBytes),
       check: async ({ id, segment, offsetBytes }) => {
         const now = await this.#locateOrReport(id);
-        if (now?.segment === segment && now.offsetBytes === offsetBytes)
-          await this.#readsIntact(now);
+        if (now?.segment !== segment || now.offsetBytes !== offsetBytes) return false;
+        await this.#readsIntact(now);
+        return true;
       },
     };
   }
@@ -656,8 +616,10 @@ export class SegmentStore implements ScrubSource {
   }
 
   async #syncDirectory(): Promise<void> {
-    await this.#options.disk.syncDirectory(SEGMENT_DIRECTORY).catch((error: unknown) => {
+    try {
+      await this.#options.disk.syncDirectory(SEGMENT_DIRECTORY);
+    } catch (error) {
       throw this.#health.fenceUnlessExhausted('directory fsync failed', error);
-    });
+    }
   }
 }

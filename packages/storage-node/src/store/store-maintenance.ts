@@ -48,7 +48,8 @@ export interface MaintenanceAccess extends Omit<CompactionAccess, 'index' | 'set
   sequence(): number;
   /** Resolves when the changes of shards that are running now have ended. */
   drain(): Promise<unknown>;
-  check(location: ShardLocation): Promise<void>;
+  /** Verifies a record and reports corruption. False when the index no longer points to it. */
+  check(location: ShardLocation): Promise<boolean>;
   compacted(freedBytes: number): void;
 }
 
@@ -109,8 +110,8 @@ export class StoreMaintenance {
   }
 
   /**
-   * Backpressure for deletes from shared segments. They take space and only compaction frees it, so
-   * they must not use up what compaction needs for its copy. It may run beside the other methods.
+   * Limits deletes from shared segments on a nearly full disk, so that their tombstones do not use
+   * up the space that compaction needs. Safe to call concurrently with the other methods.
    *
    * @throws StoreError DISK_FULL until compaction has caught up
    */
@@ -194,7 +195,8 @@ export class StoreMaintenance {
       return;
     }
     const { number } = segment;
-    // Note the live bytes first, because repair may replace a corrupt record during the attempt.
+    // A corrupt segment is retried once its live bytes change. Read them before compacting, so that
+    // a repair during the attempt counts as a change.
     const bytes = liveBytes.get(number);
     const copyBytes = copyBytesOf(segment, liveBytes, segmentBytesMax);
     const freedBytes = await withSpaceReservation({ ...context, space }, copyBytes, (take) =>
@@ -219,7 +221,8 @@ export class StoreMaintenance {
   async #save(isExact: boolean, isLast = false): Promise<void> {
     const { context, index } = this.#access;
     const { table } = context;
-    // Note where recovery will start (K1) before draining, so that all earlier records are indexed.
+    // Fix the point where crash recovery will start before waiting for pending writes. All records
+    // before that point are then in the index when the checkpoint is saved (K1).
     const { nextNumber } = table;
     const records = this.#records();
     const unsettled = table.unsettled();
@@ -241,8 +244,8 @@ export class StoreMaintenance {
   }
 
   /**
-   * Waits for running changes, and durably removes dead single-shard segments. Returns false if one
-   * is left; the index keeps it queued for the next attempt.
+   * Waits for running shard changes, then durably deletes single-shard segments that are no longer
+   * used. Returns false if a deletion failed; that segment stays queued for the next call.
    */
   async #settle(): Promise<boolean> {
     const { context, index, logger } = this.#access;

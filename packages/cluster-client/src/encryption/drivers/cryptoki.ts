@@ -1,10 +1,10 @@
+import { required } from '@azimuth/common';
+
 /**
  * The PKCS#11 return codes (`CKR_*`) that the driver handles.
  *
  * @see https://docs.oasis-open.org/pkcs11/pkcs11-base/v2.40/pkcs11-base-v2.40.html, section 5
  */
-import { required } from '@azimuth/common';
-
 export const CKR = {
   OK: 0,
   GENERAL_ERROR: 5,

@@ -18,6 +18,8 @@ export interface IamCall {
   readonly nowMs: number;
   readonly random: Random;
   readonly rootKey: RootKey;
+  /** The account whose root user has the access key from the server's settings. */
+  readonly operatorAccountId: string;
   /** OpenID Connect providers may have `http:` URLs. This is for tests. */
   readonly allowsHttpProviders: boolean;
   /** Whether keys and roles record their creators. False while metadata nodes may run 1.0. */

@@ -14,7 +14,7 @@ import type { IdentityCommitter } from './identity-committer';
 
 export interface IamServiceOptions extends Pick<
   IamCall,
-  'random' | 'rootKey' | 'allowsHttpProviders'
+  'random' | 'rootKey' | 'allowsHttpProviders' | 'operatorAccountId'
 > {
   readonly committer: IdentityCommitter;
   readonly authorizer: Authorizer;

@@ -379,6 +379,7 @@ describe('roles and the account', () => {
     const details = await iam.send(new GetAccountAuthorizationDetailsCommand({}));
 
     expect(SummaryMap).toMatchObject({ Users: 1, UsersQuota: 5000, Groups: 0 });
+    expect(SummaryMap?.AccountAccessKeysPresent).toBe(1);
     expect(aliases.AccountAliases).toEqual([]);
     expect(details.UserDetailList?.[0]?.UserPolicyList?.[0]?.PolicyName).toBe('own');
   });

@@ -9,7 +9,7 @@ import type { Children } from '../../query/query-document';
 import { pageOf } from '../../query/query-page';
 import type { AccountIdentities } from '../account-identities';
 import { response } from '../iam-action';
-import type { IamActions } from '../iam-action';
+import type { IamActions, IamCall } from '../iam-action';
 import {
   attachmentElements,
   detailElements,
@@ -35,8 +35,8 @@ import type { HolderRecord } from '../identity-address';
 export const ACCOUNT_ACTIONS: IamActions = {
   GetAccountSummary: {
     resource: () => '*',
-    run({ account }) {
-      const entries = Object.entries(summaryOf(account)).map(([key, value]) =>
+    run(call) {
+      const entries = Object.entries(summaryOf(call)).map(([key, value]) =>
         element('entry', [textElement('key', key), textElement('value', value)]),
       );
       return response([element('SummaryMap', entries)]);
@@ -61,7 +61,8 @@ export const ACCOUNT_ACTIONS: IamActions = {
   },
 };
 
-function summaryOf(account: AccountIdentities): Readonly<Record<string, number>> {
+function summaryOf({ account, caller, operatorAccountId }: IamCall): Record<string, number> {
+  const hasRootKey = caller.accountId === operatorAccountId || account.keysOf(null).length > 0;
   const { user, group, role } = HOLDER_LIMITS;
   const versions = account.list('policy').reduce((sum, policy) => sum + policy.versions.length, 0);
   return {
@@ -87,8 +88,7 @@ function summaryOf(account: AccountIdentities): Readonly<Record<string, number>>
     PolicySizeQuota: MANAGED_POLICY_LENGTH_MAX,
     AssumeRolePolicySizeQuota: TRUST_POLICY_LENGTH_MAX,
     Providers: account.list('oidc-provider').length,
-    // Counts only the root's stored keys, not the key from the configuration.
-    AccountAccessKeysPresent: account.keysOf(null).length > 0 ? 1 : 0,
+    AccountAccessKeysPresent: hasRootKey ? 1 : 0,
     AccountMFAEnabled: 0,
     AccountPasswordPresent: 0,
     AccountSigningCertificatesPresent: 0,
