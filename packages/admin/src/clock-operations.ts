@@ -19,8 +19,8 @@ export const CLOCK_OPERATIONS = {
 };
 
 /**
- * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 also gave that reason for
- * versions dated in the future, which may succeed once the new time is accepted.
+ * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 gave that reason to
+ * future-dated versions, which may replicate once the operator has accepted the clock jump.
  */
 async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
   const indexGroups = indexGroupsOf(view.map());

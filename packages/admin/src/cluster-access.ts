@@ -30,11 +30,11 @@ export interface ClusterAccess extends NetworkContext {
   readonly rootKey: Buffer | null;
   /** The access key of the root. Absent when the admin settings do not have it. */
   readonly rootAccessKeyId?: string | undefined;
-  /** True when `rootAccessKeyId` comes from settings that the local gateway did not start with. */
+  /** True if `rootAccessKeyId` may be wrong, because the server started with other credentials. */
   readonly isRootAccessKeyUnproven?: boolean | undefined;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
-  /** The faults that only the data directory of this server shows, one sentence for each. */
+  /** Returns a sentence for each problem that is recorded only in this server's data directory. */
   readonly serverFaults: () => readonly string[];
   /** True for a path reserved for this server's data. Absent outside `azimuth server`. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;

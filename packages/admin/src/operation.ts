@@ -5,7 +5,6 @@ import type { ClusterAccess } from './cluster-access';
 
 /** A name, an id or a URL in an input. The operation checks what it means. */
 export const text = z.string().max(4_096);
-/** A boolean input field. Default: false. */
 export const flag = z.boolean().default(false);
 /** How long an operation waits for background work. The work continues afterwards. */
 export const timeLimitSeconds = z.number().nonnegative().default(86_400);
@@ -13,7 +12,6 @@ export const timeLimitSeconds = z.number().nonnegative().default(86_400);
 /** The validated input type for a shape of zod schemas. */
 export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
-/** The context of one admin call: cluster access, cancellation and progress reporting. */
 export interface Call<Step = never> extends ClusterAccess {
   /** A backup store on the caller's side. The caller performs its I/O for this call. */
   readonly callerStore: Omit<BackupStore, 'name'> | undefined;

@@ -37,7 +37,6 @@ export class StorageInspector {
     this.#stubs = new StorageStubs(access);
   }
 
-  /** Reads the shard from its disk and verifies it. */
   async verifyShard(
     node: StorageNodeEntry,
     diskId: string,

@@ -8,7 +8,6 @@ import type { LogTime } from './log-time';
 export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
   /** The entry's log index, offset after each disaster recovery so that no value is reused. */
   readonly index: number;
-  /** The principal that issued the command. */
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
   readonly tracking?: Tracking | undefined;

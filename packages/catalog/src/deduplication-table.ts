@@ -8,7 +8,7 @@ import type { CheckedStore } from './engine/checked-store';
 
 /** How far a proposer's clock may be ahead of the log's time. */
 export const CLOCK_SKEW_MAX_MS = 60_000;
-/** A page of command responses gets its own record at this many responses, or at `PAGE_BYTES`. */
+/** Most command responses that are batched into one stored record of the deduplication table. */
 const RESPONSES_PER_PAGE = 32;
 const PAGE_BYTES = 16 * 1024;
 const EXPIRY_BYTES = 8;
@@ -52,7 +52,7 @@ export class DeduplicationTable {
     this.#counters = counters;
   }
 
-  /** The responses that do not fill a page yet. Persist them, and pass them to {@link load}. */
+  /** The last, partly filled page of responses. The caller persists it for {@link load}. */
   get open(): Buffer {
     return this.#open.subarray(0, this.#openBytes);
   }
@@ -77,7 +77,7 @@ export class DeduplicationTable {
     return null;
   }
 
-  /** Appends a command's response. A page expires with its last response (L2). */
+  /** Stores a command's response. Responses expire in pages, when a page's newest one does (L2). */
   add(commandId: string, response: Buffer, nowMs: number): void {
     const at = this.#openBytes;
     const end = at + RESPONSE_HEADER_BYTES + response.length;
@@ -103,8 +103,7 @@ export class DeduplicationTable {
   }
 
   /**
-   * Loads the closed pages from the records, and the open page from `open`.
-   *
+   * Loads the full pages of command responses from the store, and the unfinished page from `open`.
    * @throws StoreError STATE_CORRUPT
    */
   load(open: Uint8Array): void {
@@ -139,7 +138,7 @@ export class DeduplicationTable {
     return this.#read(page).subarray(EXPIRY_BYTES);
   }
 
-  /** Reads a closed page. It may be missing: a power failure can lose any record. */
+  /** Reads a stored page. Throws STATE_CORRUPT if it is missing, as after a power failure. */
   #read(page: number): Buffer {
     const bytes = this.#records.get(pageKey(page));
     if (bytes === null) throw new StoreError('STATE_CORRUPT', { ledgerPage: page });

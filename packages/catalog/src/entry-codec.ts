@@ -4,7 +4,7 @@ import type { Command, FailedEntry } from '@azimuth/records';
 
 import type { ClockReading } from './log-time';
 
-/** MessagePack type bytes for a log entry, which is `[time, command, reading?]`. */
+/** MessagePack type bytes for encoding a log entry: `[time, command, optional ClockReading]`. */
 const ARRAY_OF_2 = 0x92;
 const ARRAY_OF_3 = 0x93;
 const FLOAT64 = 0xcb;
@@ -82,8 +82,8 @@ export class CommandFinder {
   }
 
   /**
-   * Returns the bytes of the command. The request must have been decoded before, which proves that
-   * nothing follows the command. Null when the request has other fields, or another field order.
+   * Returns the encoded command at the end of a `propose` request, or null if the request has an
+   * unexpected field layout. Decode the request first, to prove that no bytes follow the command.
    */
   find(body: Buffer): Buffer | null {
     const { length } = this.#head;

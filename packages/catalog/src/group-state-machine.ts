@@ -81,7 +81,7 @@ export interface CommandSet {
   load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
-  /** True if responses may precede the store write, because no proposer relies on `afterApply`. */
+  /** True to respond to a command before its changes are written and `afterApply` has run. */
   readonly respondsEarly?: boolean;
   /** The Raft groups that were split off from this one. See `StateMachine`. */
   readonly children?: readonly ChildGroup[];
@@ -99,10 +99,10 @@ type Meta = [
   digestHigh: number,
   digestLow: number,
   counters: number[],
-  /** The `APPLY_VERSION` that computed the state digest, or `MIXED_VERSIONS`. */
+  /** The state machine version (`APPLY_VERSION`) behind the digest; `MIXED_VERSIONS` if several. */
   chainVersion: number,
   openPage: Uint8Array,
-  /** The full log time. Absent until an entry has carried a clock reading. */
+  /** All clock values of the last applied entry. Absent until an entry carries a clock reading. */
   time?: LogTime,
 ];
 
@@ -154,7 +154,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   /**
    * Opens the state machine. A corrupt store is emptied, to be restored from a snapshot and the
-   * log. With `scanPeriodMs`, the caller must read every scan, since each pins a store view.
+   * log. `scanPeriodMs` enables periodic integrity scans (`StateScan`). The caller must read each
+   * scan, because it holds a read view of the store open.
    */
   static async open<T extends CommandSet>(
     store: KeyValueStore,
@@ -222,7 +223,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
         const { entry, cause } = error;
-        // A StoreError is the same on all replicas, so retry with it as the entry's result.
+        // A StoreError is deterministic, so reapply the batch with that error as this entry's
+        // result.
         if (cause instanceof StoreError && !lateRefusals.has(entry.index)) {
           lateRefusals.set(entry.index, cause);
         } else {
@@ -256,7 +258,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
    */
   get digests(): readonly StateMark[] {
     if (this.#chainVersion === MIXED_VERSIONS) return [];
-    // During a write, the digest is already ahead of the last applied index.
+    // Use `#visibleIndex`, because the hash already covers entries that are still being written.
     return [...this.#digests, { index: this.#visibleIndex, hash: this.#hash() }];
   }
 
@@ -312,7 +314,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.#time = plainLogTime(0);
     await this.stateScan.discard();
     await this.#markingCorruption(this.#files.restore(files).then(() => this.#load()));
-    // A corrupt key byte can hide the applied-index record.
+    // Every snapshot has a record of its applied index. If none is found, the snapshot is corrupt.
     if (this.#lastApplied === 0) throw new StoreError('STATE_CORRUPT', { record: 'm' });
   }
 
@@ -409,7 +411,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     refusal: StoreError | undefined,
   ): Buffer | null {
     if (command.name === RECOVER) {
-      // Recovery skips deduplication: it is never retried, and a slow clock must not expire it.
+      // Skip the duplicate and expiry checks: recovery is never retried, and its clock may lag.
       const args = command.args as RecoverArgs;
       this.commands.recover?.(args, this.nowMs);
       this.#counters.recoveryEpoch = args.recovery.epoch;
@@ -507,7 +509,7 @@ function refusalOf(error: StoreError): Buffer {
   return encodeRecord(response);
 }
 
-/** True for a failure of this replica, for which the entry is not to blame. */
+/** True for corruption or resource exhaustion on this replica, as opposed to a bad log entry. */
 function isLocalFault(error: unknown): boolean {
   return hasCode(error, 'STATE_CORRUPT') || isResourceExhaustion(error);
 }

@@ -7,18 +7,18 @@
  */
 import { BLOB_COMMIT_AGE_MAX_MS, CLOCK_TOLERANCE_MS, isFutureDated } from '@azimuth/records';
 
-/** The apply version from which log entries may carry a {@link ClockReading}. */
+/** The first state machine version whose log entries may carry a {@link ClockReading}. */
 export const CLOCK_READINGS_SINCE = 28;
 
 /** The leader's clocks when it proposed an entry, in ms since 1970. */
 export interface ClockReading {
   /** The wall time that a majority of metadata nodes agree on. */
   readonly wallMs: number;
-  /** The last accepted wall time, carried forward by monotonic clocks. */
+  /** A jump-free time: the last trusted wall time plus the monotonic time elapsed since. */
   readonly steadyMs: number;
   /** Counts the wall clock jumps accepted as correct, from 1. Only they can lower `steadyMs`. */
   readonly epoch: number;
-  /** True if `wallMs` has led `steadyMs` since startup, which suggests downtime and not a jump. */
+  /** True if `wallMs` has been ahead of `steadyMs` since startup: likely downtime, not a jump. */
   readonly isStarting: boolean;
 }
 
@@ -30,7 +30,7 @@ export interface LogTime {
   readonly trustedMs: number;
   /** The time for version ids. It ignores forward clock jumps, since ids can never step back. */
   readonly orderMs: number;
-  /** A clock for ages, not a date. It never decreases, and an entry adds at most a minute. */
+  /** A monotonic clock for measuring ages. Each log entry advances it by at most a minute. */
   readonly elapsedMs: number;
   /** A blob that was created before this time may have been collected, and cannot be committed. */
   readonly blobFenceMs: number;
@@ -58,19 +58,19 @@ export function jumpMsOf({ wallMs, steadyMs }: ClockReading): number {
   return Math.abs(wallMs - steadyMs) > CLOCK_TOLERANCE_MS ? wallMs - steadyMs : 0;
 }
 
-/** Returns the time for timestamps: wall time, or steady time after a backward jump (T1). */
+/** Returns the wall time or, after a backward clock jump, the time without that jump (T1). */
 export function latestMsOf(reading: ClockReading): number {
   return jumpMsOf(reading) < 0 ? reading.steadyMs : reading.wallMs;
 }
 
-/** Returns the times after an entry with the timestamp `entryMs`. */
+/** Returns a Raft group's clocks after it applies a log entry with the timestamp `entryMs`. */
 export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockReading): LogTime {
   if (reading === undefined) {
     const nowMs = Math.max(last.nowMs, entryMs);
-    // Offline recovery writes entries without a reading. Their time is not trusted for expiry.
+    // Entries from offline recovery have no clock reading, so their time must not expire any data.
     return last.epoch === 0 ? plainLogTime(nowMs) : { ...last, nowMs };
   }
-  // Never go below the log's steady time: a leader that is still replaying `root` may lag it.
+  // Keep `steadyMs` from decreasing: a leader still replaying the root log may report an old value.
   const reachedMs = reading.epoch === last.epoch ? last.steadyMs : 0;
   const steadyMs = Math.max(reading.steadyMs, reachedMs);
   const isStepBack = isFutureDated(last.nowMs, Math.max(entryMs, reachedMs));
@@ -82,7 +82,7 @@ export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockRe
     trustedMs,
     orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
     elapsedMs: last.elapsedMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
-    // Keep this cutoff below the wall time, or new blobs would be refused after a clock step back.
+    // Blobs older than this cannot commit, so it must follow the wall clock when that steps back.
     blobFenceMs: Math.min(
       Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),
       reading.wallMs - CLOCK_TOLERANCE_MS,

@@ -19,7 +19,6 @@ export type Lines = string | readonly string[];
 
 /** How a command prints an admin operation's result and progress. Omitted parts print nothing. */
 export interface Output<Name extends OperationName> {
-  /** Renders the result. */
   readonly text?: (result: ResultOf<Name>, input: InputOf<Name>) => Lines;
   /** The documents that `--json` prints instead of `text`, one a line. Default: the result. */
   readonly json?: (result: ResultOf<Name>, input: InputOf<Name>) => readonly unknown[];

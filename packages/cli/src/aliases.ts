@@ -3,7 +3,7 @@ import { lookUp } from '@azimuth/common';
 
 import { REMOTE_OPTIONS } from './cli-command';
 
-/** The current form of an old command. */
+/** The command line that replaces a renamed CLI command. */
 interface Alias {
   readonly path: readonly string[];
   /** The current name of each renamed option, by its old name. */

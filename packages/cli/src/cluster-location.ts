@@ -66,7 +66,7 @@ function candidatesAt(location: ClusterLocation, context: CliContext): AdminSett
     try {
       return readAdminSettings(sources, context);
     } catch (error) {
-      // A server that is just joining has no certificates yet.
+      // Skip a server that is still joining, and so has no certificates yet.
       if (at === 0 || !hasCode(error, 'UNAUTHENTICATED', 'NOT_FOUND')) throw error;
       return [];
     }

@@ -1,12 +1,11 @@
-/** An overdue request waits while its server has completed another request this recently. */
+/** A request's deadline is extended if its server completed another request within this time. */
 const RECENT_MS = 3_000;
-/** How long beyond its deadline a request waits for a server that serves only others. */
+/** Longest extension of a request's deadline while its server keeps completing other requests. */
 const OVERDUE_MS_MAX = 30_000;
 
 /**
- * Tells an overloaded disk or Raft group from a failed one. A request that misses its deadline in a
- * queue that advances must wait: abandoning it would fail its client, or add a retry to the same
- * queue. Times are by the monotonic clock.
+ * Extends the deadlines of requests to a disk or Raft group that still completes other requests. It
+ * is overloaded rather than dead, and a retry would only join the same queue. Times are monotonic.
  */
 export class QueueProgress {
   #completedMs = -Infinity;
@@ -15,7 +14,7 @@ export class QueueProgress {
     this.#completedMs = nowMs;
   }
 
-  /** The time at which a request with this deadline fails, unless the queue advances again. */
+  /** Returns a request's deadline, extended if the queue has recently completed other requests. */
   extend(deadlineMs: number): number {
     const extendedMs = Math.min(this.#completedMs + RECENT_MS, deadlineMs + OVERDUE_MS_MAX);
     return Math.max(deadlineMs, extendedMs);

@@ -13,7 +13,6 @@ export const ALL_ADDRESSES = '::';
  * pays for no wrapper. Errors have the codes of the operating system, such as `ECONNREFUSED`.
  */
 export interface Network {
-  /** Creates a TCP server, to be passed to `listen`. */
   createServer(options?: Pick<ServerOpts, 'pauseOnConnect' | 'allowHalfOpen'>): Server;
   /** Creates an HTTP server, to be passed to `listen`. */
   createHttpServer(options: ServerOptions): HttpServer;
@@ -21,8 +20,8 @@ export interface Network {
   /** Opens a TCP connection. With a `reader`, the socket emits no `data` events. */
   connect(address: HostPort, reader?: InPlaceReader): Socket;
   /**
-   * Attaches a reader to a socket that was just accepted, and starts to read. Returns the socket to
-   * use from now on. If that is a new one, the server counts `accepted` until it is destroyed.
+   * Attaches a reader to a newly accepted socket, and starts to read. Returns the socket to use
+   * from now on. If it is a new one, destroy `accepted` to correct the server's connection count.
    */
   readInPlace(accepted: Socket, reader: InPlaceReader): Socket;
   /** Creates a pool of keep-alive connections for the protocol of `url`. */
@@ -33,7 +32,6 @@ export interface Network {
   interfaces(): readonly { readonly address: string; readonly internal: boolean }[];
 }
 
-/** The dependencies of a network client or server. */
 export interface NetworkContext {
   readonly network: Network;
   readonly clock: Clock;

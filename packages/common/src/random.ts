@@ -6,7 +6,6 @@ export interface Random {
   next(): number;
   /** A uniform integer in [0, limit); `limit` is at most {@link RANDOM_LIMIT_MAX}. */
   below(limit: number): number;
-  /** `sizeBytes` unpredictable bytes. */
   bytes(sizeBytes: number): Buffer;
 }
 

@@ -11,7 +11,7 @@ interface SettingTraits {
 
 const registry = z.registry<SettingTraits>();
 
-/** Returns a setting's marks, such as `redacted`. Applying `.optional()` later hides them. */
+/** Returns a setting's traits. They are lost if the marked schema is wrapped in `.optional()`. */
 export function traitsOf(field: Field): SettingTraits {
   return registry.get(field) ?? {};
 }
@@ -26,7 +26,7 @@ export function bootstrapOnly<Type extends Field>(field: Type): Type {
   return mark(field, { isBootstrapOnly: true });
 }
 
-/** Marks a setting for tests. A server warns of a value for which `isUnsafe` is true. */
+/** Marks a setting as unsafe for production. A server warns if `isUnsafe(value)` is true. */
 export function unsafe<Type extends Field>(
   field: Type,
   isUnsafe: (value: z.output<Type>) => boolean = Boolean,

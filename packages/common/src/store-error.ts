@@ -9,7 +9,6 @@ export const STORE_ERROR_CODES = {
   OUTCOME_UNKNOWN: true,
   /** No quorum, no live leader, or the peer cannot be reached. */
   UNAVAILABLE: true,
-  /** A deadline passed. */
   TIMEOUT: true,
   /** A queue or another named limit is full. */
   OVERLOADED: true,
@@ -17,9 +16,7 @@ export const STORE_ERROR_CODES = {
   QUORUM_NOT_REACHED: true,
   /** Fewer than k shards could be read. The data may be available again when the nodes return. */
   TOO_FEW_SHARDS: true,
-  /**
-   * As TOO_FEW_SHARDS, for a blob that is stored in one zone, because nodes of that zone are out.
-   */
+  /** Like TOO_FEW_SHARDS, for a one-zone blob whose zone has nodes down. */
   ZONE_OUT: true,
   DISK_FULL: true,
   /** An fsync failed; the disk takes no more writes until it is replaced. */

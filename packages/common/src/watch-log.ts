@@ -15,7 +15,7 @@ interface Change {
  */
 export class WatchLog {
   #changes: Change[] = [];
-  /** All changes after this index are known. */
+  /** `#changes` has every change after this log index. Earlier ones may have been dropped. */
   #completeAfter = 0;
   #waiting = new Set<() => void>();
 
@@ -30,7 +30,7 @@ export class WatchLog {
     if (this.#changes.length > 2 * CHANGES_MAX) {
       const dropped = this.#changes[this.#changes.length - CHANGES_MAX - 1] as Change;
       this.#changes = this.#changes.slice(-CHANGES_MAX);
-      // Other changes may share the dropped one's index, so only later indexes are complete.
+      // Several changes can share a log index, so the history is complete only after this index.
       this.#completeAfter = dropped.index;
     }
   }

@@ -1,6 +1,5 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 
-/** A parsed element. Names from a document are only values, never names of properties. */
 export interface XmlElement {
   /** Name without its namespace prefix. */
   readonly name: string;
@@ -17,8 +16,7 @@ const DEPTH_MAX = 20;
 const ELEMENTS_MAX = 60_000;
 const ATTRIBUTES_MAX = 20;
 
-// The patterns are sticky: each looks only at the current position. The longest name in S3 has
-// about fifty characters.
+// Names are limited to 100 characters, about twice the longest that S3 uses.
 const LOCAL_NAME = '[A-Za-z_\\u00c0-\\uffff][\\w.\\-\\u00b7-\\uffff]{0,99}';
 const NAME = `(?:${LOCAL_NAME}:)?${LOCAL_NAME}`;
 const START = new RegExp(`<(?:${LOCAL_NAME}:)?(${LOCAL_NAME})`, 'y');
@@ -30,7 +28,6 @@ const CDATA = '<![CDATA[';
 
 const FORBIDDEN = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/;
 
-/** An element whose end has not been read. */
 interface OpenElement {
   /** Name with its prefix, which the end tag must repeat. */
   readonly tag: string;
@@ -216,13 +213,13 @@ function decodeReferences(text: string): string {
     ? text.replaceAll(/&#([^;]+);/g, (_reference, number: string) => characterOf(number))
     : text;
   for (const [reference, character] of PREDEFINED) {
-    // `replaceAll` would build the text from many small pieces, which are slow to collect.
+    // Avoid `replaceAll`: its result consists of many small strings, which slow down the GC.
     decoded = decoded.split(reference).join(character);
   }
   return decoded;
 }
 
-/** Decodes a numeric character reference (`233`, `xE9`). `&` stays escaped until the last pass. */
+/** Decodes a character reference (`233`, `xE9`). Leaves `&` escaped, so it is not decoded twice. */
 function characterOf(number: string): string {
   const isHex = number.startsWith('x');
   const codePoint = Number.parseInt(isHex ? number.slice(1) : number, isHex ? 16 : 10);

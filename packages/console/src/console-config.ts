@@ -18,7 +18,7 @@ const signOnSchema = z.strictObject({
 export const CONSOLE_SHAPE = {
   /**
    * Port of the console, with HTTPS if `httpsPort` is set. Default: `port` + 5; off on a static
-   * node.
+   * node, which is one whose settings name its identity and peers.
    */
   consolePort: portSchema.optional(),
   /** Public URL of the console, when it is behind a proxy. */

@@ -54,7 +54,6 @@ const AS_FILE =
 const text = z.string().max(2_048);
 const OBJECT = { bucket: text.regex(/^[\w.-]+$/), key: text.min(1), versionId: text.optional() };
 
-/** The gateway services that the console server depends on. */
 export interface ConsoleHost {
   readonly clientOf: (request: IncomingMessage) => {
     readonly sourceIp: string;
@@ -81,7 +80,6 @@ export interface ConsoleHost {
     form: URLSearchParams,
     signal: AbortSignal,
   ) => Promise<{ readonly status: number; readonly document: string }>;
-  /** Adds an event to the audit trail. */
   readonly audit: (
     request: IncomingMessage,
     event: {

@@ -151,14 +151,14 @@ export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Jo
 }
 
 function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal): CuratorContext {
-  // Placement decisions need an up-to-date cluster map.
   requireRecentView(shared.view);
   return { ...shared, signal };
 }
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
   const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
-  // A consumer seen by two consecutive runs is removed, so a quick retry could remove a live one.
+  // Do not retry early: the job removes any listener's event consumer that two consecutive runs
+  // see, so two runs in quick succession could remove one that is still in use.
   return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 

@@ -28,12 +28,12 @@ type CuratorParts = Pick<CuratorContext, Clients> &
     readonly registry: Registry;
   };
 
-/** The part of `CuratorContext` that outlives a lease term. */
+/** The fields of `CuratorContext` that stay the same when the curator lease changes hands. */
 type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipTerm['clocks']>;
 
 /**
- * Arena windows for one rebuild or copy: all shards of the source and of the copy, for profiles
- * with up to 12 shards. Wider profiles may find the arena full and are retried.
+ * Shard buffers budgeted per rebuild or blob copy: 12 for the source and 12 for the destination.
+ * With a wider erasure profile, the operation may run out of buffer memory and is then retried.
  */
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
@@ -42,8 +42,8 @@ const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
 const QUIESCED_INTERVAL_MS = 6_000;
 
 /**
- * Starts a curator: serves the admin port, and runs the jobs while it holds the lease. Without the
- * lease, it joins the shared jobs on request. The caller closes `parts` after `close`.
+ * Starts a curator. It serves the admin port, and runs the jobs while it holds the curator lease,
+ * or when the lease holder asks for help. The caller closes `parts` after `close`.
  */
 export async function startCurator(
   config: CuratorConfig,
@@ -94,7 +94,7 @@ export async function startCurator(
     isQuiesced: () => view.isQuiesced === true,
     intervalMs: QUIESCED_INTERVAL_MS,
   };
-  // Jobs aligned to the same timer tick also share a ReadIndex round.
+  // `beatMs` aligns the jobs' timers, so that their metadata queries share one ReadIndex round.
   const host = { ...parts, jobMetrics, quiescence, beatMs: BEAT_MS };
   const admin = await nodeHost.serveAdmin(
     { registry, whyNotReady: () => awaitedRootKey(rootKey) ?? awaitedView(view) },
@@ -121,7 +121,7 @@ function runJobs(
   stop: AbortSignal,
 ): Promise<void> {
   const { metrics, clock, logger } = ofLeader;
-  // A non-leader sees only part of the work, so its counts must not mix with the leader's totals.
+  // Keep separate counters for use as a non-leader, which sees only part of the work.
   const ofMember = {
     ...ofLeader,
     progress: new RepairProgress(),

@@ -9,8 +9,8 @@ import type { CuratorContext } from './curator-context';
 
 const OUTBOX_PAGE_ENTRIES = 200;
 /**
- * Consecutive outbox ids (a letter and a hex counter) per run, the block that one curator
- * processes. Each curator can thus skip the others' entries without reading them.
+ * Outbox entries are assigned to curators in blocks of this many consecutive ids. A curator can
+ * thus skip the blocks of other curators without reading them.
  */
 const RUN_IDS = 256;
 const PARTITIONS = 4_096;
@@ -21,8 +21,8 @@ export function indexGroupOfBlob(context: CuratorContext, blobId: string): strin
 }
 
 /**
- * Reads an outbox in non-empty pages, oldest first. A non-leader skips most entries of other
- * curators; the leader reads all, to count them. A shared job must still check `isOurs` for each.
+ * Reads an index group's work queue in non-empty pages, oldest first. Pages may include entries
+ * assigned to other curators (on the leading curator, all of them), so filter with `isOurs`.
  */
 export async function* outboxPages(
   { metadata, share, signal }: CuratorContext,

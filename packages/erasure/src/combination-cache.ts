@@ -13,7 +13,7 @@ export interface Combination {
 /** Most cached decoding tables, up to 8 KiB each. Whole nodes fail, so loss patterns are few. */
 const COMBINATIONS_MAX = 256;
 
-/** Finds the coefficients that express some shards by k others, and caches the most recent ones. */
+/** Computes and caches the coefficients that derive target shards from k source shards. */
 export class CombinationCache {
   readonly #matrices = new Map<string, Matrix>();
   readonly #combinations = new Map<string, Combination>();

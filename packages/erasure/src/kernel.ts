@@ -1,6 +1,6 @@
 import type { ErasureProfile } from './encoding-matrix';
 
-/** The block of one shard, by its offset in the kernel's memory. */
+/** Locates one shard's block in the memory of the erasure coding kernel. */
 export interface ShardBlock {
   readonly shardIndex: number;
   readonly offset: number;

@@ -81,7 +81,7 @@ function loadLibrary(): NonNullable<typeof loaded> {
   // The package's main module takes pointers, but does not export the memory that they refer to.
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded synchronously, on demand
   const library = require('reed-solomon-erasure/reed_solomon_erasure_bg.js') as Library;
-  // The library exports no allocator, so grow its memory. It never uses pages that others add.
+  // The library exports no allocator, so add memory pages for our buffers. It never uses them.
   const presenceOffset = library.memory.grow(1 + SHARDS_MAX) * WASM_PAGE_BYTES;
   return { library, presenceOffset, shardsOffset: presenceOffset + WASM_PAGE_BYTES };
 }

@@ -1,7 +1,7 @@
 import { createCodec } from './codec';
 import { encodeShards, reconstructShards } from './shard-codec';
 
-/** Three parity shards and an odd number of vectors reach every function of the SIMD kernel. */
+/** Chosen, with `SHARD_BYTES`, so that the self-test runs every function of the SIMD kernel. */
 const PROFILE = { k: 4, m: 3 };
 const SHARD_BYTES = 17 * 16;
 const ARENA_BYTES = 65_536;

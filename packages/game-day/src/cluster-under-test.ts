@@ -31,7 +31,6 @@ const FAULTS_NOTICED_MS = 300;
 const SPLIT_MS = 1_500;
 
 export interface ClusterUnderTestOptions extends GameDayContext {
-  /** Directory of the development cluster. */
   readonly directory: string;
 }
 
@@ -250,7 +249,6 @@ export class ClusterUnderTest implements TestedCluster {
     this.#faultsMs.push(this.#options.clock.monotonicMs());
   }
 
-  /** The disk directories of the storage node or server with this name. */
   #disksOf(name: string): string[] {
     return this.#all
       .filter(({ role, node, id }) => role === 'storage' && [node, id].includes(name))

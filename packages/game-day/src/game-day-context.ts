@@ -2,7 +2,7 @@ import type { ClusterStatus, Explanation, ResultOf, StepOf } from '@azimuth/admi
 import type { Clock, Random } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
-/** What to run, by the names of the options of `azimuth cluster gameday`. */
+/** The options of `azimuth cluster gameday`. */
 export interface GameDayPlan {
   /** Directory of the running development cluster. */
   readonly data: string;

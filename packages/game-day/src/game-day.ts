@@ -137,7 +137,6 @@ function renderResult(result: ScenarioResult): string[] {
   ];
 }
 
-/** The results of an earlier run with the same report directory. */
 function earlierResults({ report, resume }: GameDayPlan): readonly ScenarioResult[] {
   if (!resume || report === undefined) return [];
   const path = join(report, 'report.json');

@@ -23,7 +23,6 @@ function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => S
   };
 }
 
-/** The rule for all links between zones. */
 function betweenAll(zones: readonly string[], rule: LinkRule): ScopedRule[] {
   return zones.flatMap((a, index) => zones.slice(index + 1).flatMap((b) => bothWays(a, b, rule)));
 }
@@ -87,7 +86,6 @@ const nodeFault = {
   outageMsMax: ZONE_LOSS,
 } as const;
 
-/** Faults inside a node. */
 export const NODE_FAULT_SCENARIOS: readonly Scenario[] = [
   {
     ...nodeFault,

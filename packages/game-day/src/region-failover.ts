@@ -97,7 +97,6 @@ async function waitUntilEqual(
   return false;
 }
 
-/** The bucket of one region, as clients use it. */
 class DrilledRegion {
   readonly name: string;
   readonly acknowledged: string[] = [];

@@ -7,7 +7,6 @@ import { pairOf, PAIRS, SCENARIOS } from './scenarios';
 /** The `azimuth dev` flag that satisfies each scenario requirement. */
 const STARTED_WITH: Readonly<Record<ScenarioNeed, string>> = {
   links: '--links',
-  // Proxies can always add delays; network namespaces need netem in the kernel.
   delays: '--links=proxy',
   faults: '--faults',
   regions: '--regions 2',

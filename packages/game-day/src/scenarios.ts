@@ -132,7 +132,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...CLOCK_SCENARIOS,
 ];
 
-/** Pairs of simultaneous faults. `keepsService` limits the outage as for a zone loss (P3). */
+/** Pairs of simultaneous faults. With `keepsService`, the outage limit of `first` applies (P3). */
 export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
@@ -161,9 +161,7 @@ export const PAIRS = [
 const ROUNDS_MAX = 1_000;
 
 export interface Progress {
-  /** Number of checked operations. */
   readonly checked: () => number;
-  /** True when a scenario with this name has already run. */
   readonly hasRun: (name: string) => boolean;
 }
 
@@ -194,7 +192,7 @@ export function* rounds<Cluster>(
 export function pairOf(first: Scenario, second: Scenario, keepsService: boolean): Scenario {
   const separates = [first, second].flatMap((each) => each.separates ?? []);
   const needs = new Set([...first.needs, ...second.needs]);
-  // Where metadata and storage share a server, the two faults would stop two whole zones.
+  // These faults need separate storage servers, or together they would stop two whole zones.
   if (separates.includes('metadata') && separates.includes('storage')) needs.add('storageServers');
   return {
     name: `${first.name}+${second.name}`,

@@ -7,7 +7,6 @@ import type { ClusterInspector } from './game-day-context';
 const PROTECTED_TIMEOUT_MS = 180_000;
 export const STATUS_PAUSE_MS = 500;
 
-/** The cluster operations that every scenario needs. */
 export interface TestedCluster {
   endpoint(): S3Endpoint;
   /** `sinceMs` itself, followed by the times of all faults that were injected since then. */

@@ -48,7 +48,7 @@ export function openAdminAccess(
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
     isReservedPath: nodeHost.admin?.isReservedPath,
-    // The cached map follows a watch. If it is stale, no leader is reachable, so do not wait.
+    // Do not wait for a fresher cluster map: ours is stale only when no leader is reachable.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
     close: async () => {
       storage.close();

@@ -87,7 +87,7 @@ export function startGateway(
   return startService(async (onClose) => {
     const identity = openIdentity(config, parts);
     onClose(() => identity.close());
-    // The admin port opens last, but must stay open until requests have drained.
+    // Register the admin port's cleanup early, so that it closes only after requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
     const own = operationContextOf(config, parts, identity);
@@ -207,7 +207,6 @@ function takesWrites(view: ClusterView): boolean {
   return view.ageMs() <= WATCH_AGE_MAX_MS && regionStateOf(view.map()).mode === 'active';
 }
 
-/** The options that the servers of HTTP, HTTPS and websites share. */
 function serverOptionsOf(config: GatewayConfig, shared: SharedOptions): ServerOptions {
   return {
     ...shared,

@@ -25,8 +25,8 @@ export function defaultConnectionsMax(descriptors: number): number {
 }
 
 /**
- * How many S3 requests may be in flight. One account may use 7/8 of them, and one IP address 3/4 of
- * all connections. The first stays below the second, so a busy client can still make admin calls.
+ * Returns the limit on in-flight S3 requests. It keeps one account's share of requests (7/8) below
+ * one IP address's share of connections (3/4), so a busy client can still connect for admin calls.
  */
 export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: number): number {
   return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));

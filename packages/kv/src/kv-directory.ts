@@ -123,7 +123,7 @@ export class KvDirectory {
 
   /** Deletes the directory, unless its database is open (KV_LOCKED). */
   async destroy(): Promise<void> {
-    // The engine checks the lock, but leaves our `SYNCED` file and corruption debris for `rm`.
+    // `kv.destroy` fails if the database is open. It leaves unknown files, which `rm` then deletes.
     await this.#context.kv.destroy(this.path).catch((error: unknown) => {
       if (isLockedError(error) || !(error instanceof KvError)) throw error;
     });

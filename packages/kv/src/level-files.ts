@@ -19,8 +19,8 @@ export interface KvFile {
   readonly sizeBytes: number;
   readonly path: string;
   /**
-   * Checks the bytes from `fromBytes` on against the checksums in the file, through a link to it.
-   * Only a log has this, because LevelDB would skip its corrupt records silently.
+   * Verifies the file's own checksums from `fromBytes` on, reading the hard link `linkPath`. Set
+   * only for write-ahead logs, whose corrupt records LevelDB would skip silently.
    */
   readonly isIntact?: (linkPath: string, fromBytes: number) => Promise<boolean>;
 }

@@ -26,7 +26,7 @@ const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
 export class LevelManifest {
   /** Bytes parsed so far: the end of the last complete record. */
   sizeBytes = 0;
-  /** The logs from this number on have writes that are in no table. */
+  /** Number of the oldest LevelDB log file whose writes are not yet flushed to a table. */
   logNumber = 0;
   /** The size of each table of the store, by number. */
   readonly tables = new Map<number, number>();

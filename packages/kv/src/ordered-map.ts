@@ -5,7 +5,7 @@ import type { KvOperation } from './kv-engine';
 const LEAF_KEYS_MAX = 128;
 
 interface Leaf {
-  /** Only the map that holds this token may modify the leaf. */
+  /** Identifies the map that may modify this leaf in place. Other maps must copy it first. */
   readonly owner: object;
   readonly keys: string[];
   readonly values: string[];

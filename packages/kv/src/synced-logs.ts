@@ -19,13 +19,13 @@ type Prefixes = Readonly<Record<string, Prefix>>;
 const NOTHING: Prefix = [0, 0];
 
 /**
- * Makes a LevelDB durable by syncing its log files. A flush would also work, but after each new
- * table, lookups trigger compactions that rewrite all others.
+ * Makes a LevelDB durable by syncing its log files. Flushing the memtable would also work, but each
+ * flush adds a table file, which leads to compactions that rewrite all other tables.
  *
  * G1 LevelDB's recovery silently skips corrupt parts of a log. So the `SYNCED` file holds each
  *    log's synced length and checksum, which are verified before the database opens.
- * G2 After a failed write, a torn record may hide later ones. After a failed sync, a second one may
- *    succeed without the data. Only a flush helps then.
+ * G2 After a failed write, a torn record may hide later ones. After a failed sync, a retry may
+ *    succeed without persisting the data. In both cases only a flush makes the data durable.
  */
 export class SyncedLogs {
   readonly #directory: string;

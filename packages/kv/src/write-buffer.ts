@@ -2,7 +2,7 @@
 const TABLES_SHARE = 1 / 4;
 /** What a record takes in LevelDB's skip list, besides its key and its value. */
 const RECORD_OVERHEAD_BYTES = 32;
-/** LevelDB's own flush threshold relative to ours: higher, so that both do not flush in a row. */
+/** LevelDB's flush threshold as a multiple of ours. It is higher, so that we flush first. */
 const BACKSTOP_FACTOR = 1.25;
 /** Growth step as a fraction of `minBytes`, so that disk space can be reserved gradually. */
 const STEP_SHARE = 1 / 16;
@@ -46,7 +46,7 @@ export class WriteBuffer {
     this.#capacityBytes = limits.minBytes;
   }
 
-  /** The `writeBufferSize` for LevelDB, which cannot change while a store is open. */
+  /** LevelDB's fixed `writeBufferSize`: above our own limit, so that this class flushes first. */
   static backstopBytes({ minBytes, maxBytes = minBytes }: WriteBufferLimits): number {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }

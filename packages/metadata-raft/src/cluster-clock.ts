@@ -37,7 +37,7 @@ export class ClusterClock {
     return this.#isUpgraded ? this.#steady.read() : undefined;
   }
 
-  /** Returns the local clock skew and any pending jump; undefined until the time is known. */
+  /** Returns this node's clock skew and any unaccepted jump; undefined without a majority time. */
   status(): ClockStatus | undefined {
     if (!this.majority.isKnown) return undefined;
     const skewMs = Math.round(this.#options.clock.wallMs() - this.majority.wallMs());

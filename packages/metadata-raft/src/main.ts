@@ -99,9 +99,9 @@ async function startMetadata(config: MetadataConfig, runtime: NodeRuntime): Prom
 }
 
 /**
- * True when the node may be reopened in this process. Corrupt data has been marked, and is rebuilt.
- * Data that lacked space, descriptors or memory was not acknowledged. After any other error, the
- * process must exit before it acknowledges data that it cannot keep.
+ * True if the node may reopen in this process: reopening rebuilds corrupt data, and a write that
+ * ran out of space, descriptors or memory was never acknowledged. After any other error the process
+ * must exit, or it might acknowledge writes that it cannot persist.
  */
 function isRecoverable(error: unknown): boolean {
   return hasCode(error, 'STATE_CORRUPT', 'LOG_CORRUPT', 'DISK_FULL') || isResourceExhaustion(error);

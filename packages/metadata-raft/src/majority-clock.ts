@@ -13,7 +13,6 @@ export interface MajorityClockOptions {
   readonly nodeId: string;
   readonly clock: Clock;
   readonly client: Pick<WatchingMetadataClient, 'queryLeaders'>;
-  /** The addresses of the metadata nodes. */
   readonly peerList: Pick<PeerList, 'peers'>;
   readonly driver?: { readonly isQuiesced: boolean };
   /** The metadata nodes whose clocks count. */
@@ -50,7 +49,7 @@ export class MajorityClock {
   start(): void {
     const { clock, driver } = this.#options;
     const isRecent = clock.monotonicMs() - this.#polledMs < QUIESCED_POLL_INTERVAL_MS;
-    // Poll less often while quiesced, unless our clock jumped: the majority's may have too.
+    // Poll less often in an idle cluster, but only while our clock agrees with the majority's.
     const mayRest = driver?.isQuiesced === true && isRecent && this.#agrees();
     if (!mayRest) this.#poll();
     const delayMs =
@@ -71,14 +70,14 @@ export class MajorityClock {
 
   #poll(): void {
     const { clock, client, peerList, voters } = this.#options;
-    // Poll Raft's own voters. The node list in `root` cannot be updated until the time is known.
+    // Take the voters from Raft: the stored node list cannot be updated until the time is known.
     const only = peerList.peers.filter(({ nodeId }) => voters().includes(nodeId));
     const sentMs = (this.#polledMs = clock.monotonicMs());
     client.queryLeaders(
       (nodeId, groups) => {
         const wallMs = groups?.[0]?.wallMs;
         if (wallMs === undefined) return;
-        // The node has rounded its time down to a millisecond.
+        // Add 1 ms to the upper bound, because the peer rounded its time down.
         const offset = { minMs: wallMs - clock.monotonicMs(), maxMs: wallMs + 1 - sentMs };
         this.#offsets.set(nodeId, offset);
         this.#count();

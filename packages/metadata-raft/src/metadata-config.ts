@@ -8,7 +8,6 @@ import * as z from 'zod';
 const CLOCK_HOLD_MS = 3_600_000;
 const profileSchema = z.object({ k: z.number().int().min(1), m: z.number().int().min(0) });
 
-/** The `metadata` section of the settings. */
 export const metadataConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   /** Port for Raft and metadata requests. */
@@ -45,7 +44,10 @@ export const metadataConfigSchema = z.object({
   blockBytes: bootstrapOnly(z.number().int().min(4_096).default(262_144)),
   /** A storage node is down after this time without a heartbeat. */
   heartbeatTimeoutMs: z.number().int().min(100).default(3_000),
-  /** The others replace a leader, and probe the storage nodes of its zone, after this silence. */
+  /**
+   * After this long without a message from a metadata node, its peers replace it as Raft leader,
+   * and probe the storage nodes of its zone.
+   */
   peerSilenceMs: z.coerce.number().int().min(400).default(SILENCE_MS),
   /** A jump of the wall clock is accepted when the new time has held for this long. */
   clockHoldMs: unsafe(
@@ -60,13 +62,13 @@ export const metadataConfigSchema = z.object({
   /** A group makes a snapshot each time its log has grown by this many bytes. */
   snapshotLogBytes: z.number().int().min(4_096).default(COMPACTION_BYTES_MIN),
   /**
-   * A leader keeps up to this much log for a member that is down, and eight times as much for one
-   * that catches up. It never takes more than half of the space that is to spare.
+   * Raft log bytes that a leader retains for a follower that is down, and eight times as many for
+   * one that is catching up. The retained log takes at most half of the spare disk space.
    */
   keptLogBytes: z.coerce.number().int().min(0).default(KEPT_LOG_BYTES),
   /**
-   * Space kept free on the volume of `dataDirectory`, for work that must continue when the volume
-   * is full. At most a quarter of the volume.
+   * Space reserved on the volume of `dataDirectory`. It is released when the volume fills up, so
+   * that essential work can continue. At most a quarter of the volume.
    */
   reserveBytes: z
     .number()
@@ -80,7 +82,7 @@ export const metadataConfigSchema = z.object({
   nodeGraceMs: z.coerce.number().int().min(0).default(DEFAULT_GROUP_PLAN_OPTIONS.nodeGraceMs),
   /** The failure that acknowledged data must survive: `zone` or `zone+1`. */
   survive: bootstrapOnly(z.enum(['zone', 'zone+1']).default('zone')),
-  /** The length of a day for lifecycle rules and restores, for trials. */
+  /** Shortens the day that lifecycle rules and restores count in, so that they can be tested. */
   lifecycleDaySeconds: bootstrapOnly(unsafe(z.coerce.number().int().min(1).max(86_400).optional())),
 });
 

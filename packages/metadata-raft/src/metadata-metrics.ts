@@ -37,7 +37,6 @@ export function createMetadataMetrics(current: () => MetricSources): Registry {
   return registry;
 }
 
-/** All gauge definitions, by metric name. */
 const GAUGES: Readonly<Record<string, Reading>> = {
   azimuth_raft_term: ofEachGroup('Current term', ({ group }) => group.status().term),
   azimuth_raft_has_leader: ofEachGroup('1 while this node knows a leader', ({ group }) =>

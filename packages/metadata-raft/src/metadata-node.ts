@@ -245,7 +245,7 @@ export class MetadataNode {
       driver: this.#driver,
       seen: nodes.seen,
       commitsElsewhere: () => this.#reconciler.commitsElsewhere,
-      // A rolled-back replica may have forgotten nodes that the settings name.
+      // Contact the configured peers too: a rolled-back replica's member list may lack them.
       handshakes: new HandshakeClient(options, () => [...options.peers, ...this.#neighbours()]),
       onPeer: (handshake) => this.#learnPeers(handshake),
       onStale: (staleness) => nodes.onStale(staleness),
@@ -299,7 +299,7 @@ export class MetadataNode {
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
         initial: initialGroups(options, root.commands),
-        // Open a split's new index group only until `root` records which nodes should host it.
+        // Host a split-off index group by default, until the root group has assigned its hosts.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
@@ -422,7 +422,7 @@ export class MetadataNode {
     await Promise.allSettled(closings);
     try {
       await Promise.all(closings);
-      // After a failed startup, some states may not have been recovered yet.
+      // Record a clean shutdown only if startup finished, and so recovered every state machine.
       if (this.#server !== null) markStateClosed(this.#options.files, dataDirectory);
     } catch (error) {
       logger.warn({ error }, 'state could not be made durable; the next startup rebuilds it');
@@ -506,7 +506,8 @@ export class MetadataNode {
           };
           const preface = prefaceOf(call);
           let admit: (() => void) | undefined;
-          // Decode lazily, so that a malformed preface fails requests instead of the process.
+          // Decode the peer's preface in a request, so that a malformed one cannot crash the
+          // process.
           const check = (): void => {
             admit ??= this.#history.admission(
               preface === null ? NO_HISTORY : decodeWith(historySchema, preface),

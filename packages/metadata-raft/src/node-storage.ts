@@ -32,7 +32,7 @@ const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 /** Maximum write buffer of one index group. Crash recovery replays this much. */
 const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
-/** Share of memory for grown write buffers, divided among the node's index groups at open time. */
+/** Fraction of memory to which the LevelDB write buffers of all index groups may grow. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
 /** Disk space reserved per byte of write buffer. Crash recovery copies the log and flushes it. */
 const RECOVERY_SPACE_FACTOR = 1.5;
@@ -69,9 +69,9 @@ export function markStatesCorrupt({ files, dataDirectory, logger }: NodeStorageO
 }
 
 /**
- * After a crash, deletes the state of an index group if a snapshot and the log from `logStart` on
- * rebuild it. That would happen anyway, but only after LevelDB has replayed its own log. Call it
- * while this process has `root` open.
+ * After a crash, deletes an index group's state if a snapshot and the Raft log from `logStart` can
+ * rebuild it. The state would be rebuilt anyway, so this avoids a useless LevelDB recovery. Call it
+ * while this process has the root group's state open.
  */
 export async function removeUnclosedState(
   { files, random, dataDirectory, logger }: NodeStorageOptions,

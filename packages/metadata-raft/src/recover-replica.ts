@@ -56,14 +56,13 @@ export interface StoppedReplica {
 /** The last log position, committed or not, of one replica of a Raft group. */
 export interface GroupEnd {
   readonly group: string;
-  /** The data directory that holds this replica. */
   readonly directory: string;
   /** A directory whose log has an older term, but more entries. The two may have forked. */
   readonly longerIn?: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
-  /** When a node with this same log end last logged a `root` command; null if unknown. */
+  /** When a node with this log was last in contact, judging by its `root` log; null if unknown. */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
@@ -106,10 +105,9 @@ async function hasCorruption(snapshots: SnapshotStore): Promise<boolean> {
 }
 
 /**
- * Makes `node` the only voter of all groups, in the epoch of `recovery`. It only appends to the
- * logs, so it takes the same time at any size, unless it must copy groups from other directories.
- * The node must not start before this has resolved.
- * After a crash, call it again with a higher epoch. Returns the new history of `root`.
+ * Makes `node` the only voter of all Raft groups, and returns the root group's new history. It only
+ * appends to the logs, unless it must copy groups from other directories. The node must not start
+ * before this resolves. After a crash, call it again with a higher `recovery.epoch`.
  *
  * @throws StoreError as {@link inspectReplica}; DISK_FULL, DISK_FENCED
  */
@@ -138,7 +136,7 @@ export async function recoverReplica(
     for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
       files.rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
-    // The empty id is a wildcard: it matches whichever id the node later computes for this term.
+    // An empty epoch id matches any id, because the node computes the real one only later.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
   } finally {
     await wal.close();
@@ -256,7 +254,7 @@ async function endsIn(
   const marked = await groupsToRebuild(
     new LogDisk(files, join(directory, 'log'), { isReadOnly: true }),
   );
-  // Include dropped groups: they have no data here, but exist elsewhere.
+  // Include Raft groups whose local replica was deleted, because they still exist on other nodes.
   const known = wal?.groups() ?? [];
   const ends: OpenGroup[] = [];
   // After a restore, a Raft group has a snapshot but no log.

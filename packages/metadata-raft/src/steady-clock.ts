@@ -15,11 +15,11 @@ const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
 const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
-  /** The wall time that most metadata nodes agree on. Every method passes on its errors. */
+  /** The wall time that most metadata nodes agree on. Its errors propagate to our callers. */
   readonly clock: TimeSource;
-  /** The time of this node's replica of `root`. */
+  /** Returns the replicated log time of this node's replica of the root Raft group. */
   readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
-  /** How long a new wall time must hold before it is accepted. */
+  /** How long the wall clock must stay stable after a jump before its new time is trusted. */
   readonly holdMs: number;
 }
 
@@ -34,7 +34,7 @@ export class SteadyClock {
   #offsetMs = -Infinity;
   /** Wall time minus monotonic time, and the monotonic time since which that has held. */
   #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
-  /** True from startup until the wall clock first agrees with the replicated time, or jumps. */
+  /** True from startup until the wall clock jumps or first matches the time in the root log. */
   #isStarting = true;
 
   constructor(options: SteadyClockOptions) {
@@ -50,14 +50,14 @@ export class SteadyClock {
       this.#isStarting = this.#held === null;
       this.#held = { offsetMs: wallOffsetMs, sinceMs: readMs };
     }
-    // An empty replica has no time to compare with.
+    // An empty root replica has no log time against which to detect a jump, so use the wall clock.
     if (root.steadyMs === 0)
       return { wallMs, steadyMs: wallMs, epoch: this.#epoch, isStarting: true };
     if (root.epoch > this.#epoch) [this.#epoch, this.#offsetMs] = [root.epoch, -Infinity];
     if (Math.max(1, root.epoch) === this.#epoch)
       this.#offsetMs = Math.max(this.#offsetMs, root.steadyMs - readMs);
     if (this.#isStarting && Math.abs(wallOffsetMs - this.#offsetMs) <= CLOCK_TOLERANCE_MS) {
-      // Absorb a short downtime at once, or a few quick restarts would add up to a jump.
+      // Catch up with wall time after a short downtime, or several would add up to a clock jump.
       this.#offsetMs = Math.max(this.#offsetMs, wallOffsetMs);
       this.#isStarting = false;
     }
@@ -78,7 +78,10 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True once a wall clock change has lasted `holdMs`. Small ones count, or they would add up. */
+  /**
+   * True if the wall clock has differed from the steady clock for `holdMs`, and should be accepted.
+   * Even small differences qualify, so that they do not accumulate.
+   */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;
@@ -86,11 +89,11 @@ export class SteadyClock {
   }
 
   /**
-   * Sets the steady clock to the wall clock. Only the leader of `root` may: its next entry
-   * replicates the new epoch.
+   * Accepts a wall clock jump: sets the steady clock to the wall clock, in a new clock epoch. Call
+   * it only on the root leader, whose next log entry replicates the change.
    *
-   * @param expectedMs the time that the caller means. The majority's reading can lag a correction.
-   * @throws StoreError PRECONDITION_FAILED when the wall clock shows another or an implausible time
+   * @param expectedMs the time to accept, since a just-corrected clock may not be visible yet
+   * @throws StoreError PRECONDITION_FAILED if the wall clock differs from that, or is implausible
    */
   accept(expectedMs: number): void {
     const { wallMs } = this.read();

@@ -33,7 +33,7 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Which keys may be deleted, as delete markers use quota. Ignored when `versionId` is set. */
+  /** Restricts deletes without `versionId`, because their delete markers count against quota. */
   readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
@@ -55,7 +55,8 @@ export async function deleteVersion(
   const { versionId, conditions, replica, deletable = 'any' } = target;
   const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
   if (versionId !== null || deletable === 'any') return commit(target);
-  // Over quota, a delete marker must hide an object. A replicated one may arrive too late to do so.
+  // Over quota, a delete marker is allowed only if it hides an object. Reject replicated markers,
+  // because they may sort below the current version and hide nothing.
   if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
   // A conditional delete is allowed over quota: it adds a marker only if the key has an object.
   if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);
@@ -109,10 +110,7 @@ function needsVersion({ lastModifiedMs, sizeBytes }: DeleteConditions): boolean 
   return lastModifiedMs !== null || sizeBytes !== null;
 }
 
-/**
- * True when the outcome reveals something about the version. `If-Match: *` does not count: it needs
- * only the permission to delete.
- */
+/** True if a delete's conditions test the ETag, size or time, and so need read permission. */
 function isComparison(conditions: DeleteConditions): boolean {
   const tags = conditions.ifMatch;
   return needsVersion(conditions) || (tags !== null && !tags.includes('*'));

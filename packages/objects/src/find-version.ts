@@ -87,7 +87,8 @@ async function readThrough(
 ): Promise<FoundVersion | null> {
   const here = await lookUpHere();
   if (here !== null && here.head.isImported !== true) return here;
-  // If the old store has no later version, recheck locally: a client may have just written the key.
+  // If the import source has nothing newer, look here again: a client may have just written the
+  // key.
   return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 
@@ -182,7 +183,7 @@ export async function requireReading(
   versionId: string | null,
   { access, decision }: Pick<Caller, 'access' | 'decision'>,
 ): Promise<void> {
-  // V-13: the action depends on whether the caller names a version.
+  // Reading a specific or past version needs a different IAM action (V-13).
   const isCurrent = versionId === null && location.asOf === undefined;
   const action = isCurrent ? 's3:GetObject' : 's3:GetObjectVersion';
   await decision.require((object) =>

@@ -38,7 +38,7 @@ export interface ImportSource {
   /** Imports all versions of a key now, so that a write can refer to them. */
   fetch(at: BucketKey): Promise<void>;
   /**
-   * Like `fetch`, but only if the source has a `null` version that is newer than `here`.
+   * Imports a key now, if the source has a `null` version newer than our local version `here`.
    *
    * @param waitMs how long to wait for the copy before throwing S3Error SlowDown
    */

@@ -9,7 +9,6 @@ import type { ImportSource } from './import-source';
 import { AccountUsage } from './limits/account-usage';
 import { QuotaAllowances } from './limits/quota-allowances';
 
-/** The dependencies of all functions of this package. */
 export interface ObjectContext {
   readonly metadata: MetadataClient;
   readonly view: ClusterView;

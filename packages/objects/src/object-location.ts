@@ -9,7 +9,6 @@ import type { ObjectContext } from './object-context';
 export interface ObjectLocation {
   readonly bucket: BucketRecord;
   readonly key: string;
-  /** The address that metadata commands take. */
   readonly address: { readonly bucketId: string; readonly key: string };
   readonly indexSlot: number;
   /** The index group that holds the key, such as `index-0`. */

@@ -23,7 +23,7 @@ export type WantedEncryption =
 /** How a new version or upload gets its data key. */
 export interface KeyChoice {
   readonly encryption?: WantedEncryption | undefined;
-  /** The key for computing the source version's ETag, so that its replica gets the same (E-5). */
+  /** For a replica: the key that encrypted the source's ETag, so that both ETags match (E-5). */
   readonly etagKey?: Buffer | null | undefined;
   /** The wrapped key of an SSE-C replica received as ciphertext. Only a client can unwrap it. */
   readonly received?: VersionEncryption | undefined;

@@ -13,7 +13,6 @@ export interface ReaderChoice {
   readonly random: Random;
 }
 
-/** A shard to read, and where it is. */
 export interface ShardReader {
   readonly shardIndex: number;
   readonly diskId: DiskId;

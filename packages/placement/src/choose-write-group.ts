@@ -20,8 +20,8 @@ export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profil
 }
 
 /**
- * True when a blob of this kind in `group` must be restriped to the full profile later. Replicas in
- * a one-zone placement group are exempt, because the zone's nodes may allow nothing else.
+ * True when a blob of this kind in `group` must later be rewritten with the configured profile. A
+ * one-zone placement group may hold a blob of either kind, as its zone may fit only replicas.
  */
 export function isReducedIn(group: PlacementGroup, kind: GroupKind): boolean {
   return group.isReduced || (group.zone === undefined && kindOfProfile(group.profile) !== kind);
@@ -76,8 +76,8 @@ export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): Pla
         isSuspect: () => false,
       }),
   );
-  // The cached ranking ignores this write's suspect disks and excluded placement groups. Those only
-  // lower ranks, so a top-ranked group that they do not affect is still a best choice.
+  // Fast path: draw from the cached best placement groups. A drawn group is still a best choice for
+  // this write, unless the write excludes it or suspects one of its disks.
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const group = draw(usual, random);
     if (group === null) return null;
@@ -104,14 +104,14 @@ interface Candidates {
 }
 
 const usualGroups = new TopologyCache<Candidates>();
-/** Random draws from the cached best placement groups before a write ranks groups itself. */
+/** How many cached placement groups a write tries at random before it ranks the groups anew. */
 const DRAWS_MAX = 16;
 /**
- * Most placement groups that one write ranks; beyond that it samples. Every write ranks while its
- * gateway is cut off from a zone. The sample misses the best 5 % once in 500,000 times.
+ * Most placement groups to rank for one write, which bounds CPU use while a zone is unreachable. A
+ * random sample of this size misses the best 5 % once in 500,000 times.
  */
 const RANKED_MAX = 256;
-/** Least free fraction assumed for a disk. Usage is an estimate, so it must exclude no disk. */
+/** Floor for a disk's estimated free fraction, so that a wrong estimate never excludes a disk. */
 const FREE_SHARE_MIN = 0.01;
 
 function bestGroups(
@@ -144,7 +144,10 @@ function bestGroups(
   };
 }
 
-/** Cumulative placement group weights. Each is the least free space per slot on its disks. */
+/**
+ * Returns running totals of the placement groups' weights, for a weighted random choice. A group's
+ * weight is the minimum, over its disks, of free bytes per shard slot.
+ */
 function cumulativeWeights(
   map: ClusterMap,
   usage: Usage,

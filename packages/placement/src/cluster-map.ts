@@ -67,11 +67,10 @@ export type IntentScope = 'disk' | 'node' | 'zone';
 
 /**
  * What an operator wants for a disk, a node or a zone. Without an intent it is in service.
- *
- * `drain` keeps serving while its slots move to other disks · `replace` does the same, but does not
- * wait for a return, and takes as long as needed until the successor is there · `retire` will not
- * return: it gets no writes, and its slots move · `maintenance` is away for a while: it gets no
- * writes, and none of its slots move.
+ * - `drain`: it keeps serving while its shards move to other disks.
+ * - `replace`: like `drain`, but it counts as lost if down, and shards may wait for new hardware.
+ * - `retire`: it will not return. It gets no writes, and its shards move.
+ * - `maintenance`: it is away for a while. It gets no writes, and its shards stay.
  */
 export type IntentKind = 'drain' | 'replace' | 'retire' | 'maintenance';
 
@@ -120,7 +119,6 @@ export interface PlacementGroup {
   readonly storageClass?: string;
 }
 
-/** What an operator has chosen for a storage class. */
 export interface ClassSettings {
   /** Gives the storage class its own placement groups, with this profile and disk pool. */
   readonly placement?:
@@ -188,7 +186,7 @@ export interface Usage {
 /** Whether a region takes the writes of clients. A passive region takes only replicas. */
 export interface RegionState {
   readonly mode: 'active' | 'passive';
-  /** The number of mode changes so far. */
+  /** How often the region has switched between active and passive. */
   readonly epoch: number;
   /** When the mode last changed; 0 if it never has. */
   readonly changedMs: number;
@@ -218,7 +216,7 @@ export function intentKey(scope: IntentScope, name: string): string {
   return `${scope}/${name}`;
 }
 
-/** The intents that concern a disk: its own, its node's and its zone's. */
+/** Returns the operator requests, such as a drain, for a disk, its node and its zone. */
 export function intentsOf(map: ClusterMap, diskId: DiskId): readonly Intent[] {
   const disk = map.disks.get(diskId);
   if (map.intents === undefined || map.intents.size === 0 || disk === undefined) return NO_INTENTS;

@@ -29,7 +29,6 @@ export interface TopologyChange {
   readonly kind: IntentKind | null;
 }
 
-/** A slot that will move, with its source and target. */
 export interface ForecastMove {
   readonly pgId: number;
   readonly slot: number;
@@ -251,8 +250,8 @@ function fullDisks(
 }
 
 /**
- * Returns why writes of this kind would stop. Null when they continue in normal groups or, during
- * maintenance, in reduced groups.
+ * Returns why a topology change would stop erasure-coded or replicated (`kind`) writes, or null.
+ * Writing with reduced redundancy is acceptable only during maintenance.
  */
 function writeProblem(
   before: ClusterMap,

@@ -93,13 +93,12 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
     problems.push(`not enough capacity: the disks would be ${percent} % full`);
   }
   return {
-    /** The number of placement groups still to convert. */
     groupsLeft: left.length,
     objectBytes,
     capacityBytes,
     usedBytes,
     afterBytes,
-    /** Peak disk usage if all old-profile shards outlast the conversion, say for backups. */
+    /** Peak disk usage if no old shard is deleted during the conversion, as backups may require. */
     peakBytes: usedBytes + newBytes,
     /** The reasons to refuse the change; empty when it is allowed. */
     problems,

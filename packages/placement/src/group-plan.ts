@@ -9,7 +9,7 @@ export interface GroupPlanOptions extends MoveOptions {
   readonly groupsPerOutage: number;
   /** Desired one-zone placement groups per kind and zone; 0 for none. Large zones get more. */
   readonly oneZoneGroupsPerKind: number;
-  /** Storage classes that need one-zone groups even when they have their own placement. */
+  /** Single-zone storage classes. Their dedicated placement groups must include one-zone ones. */
   readonly oneZoneClasses?: readonly string[];
   /** Sealed placement groups that were proven to be empty and unreferenced. */
   readonly drainedGroups: ReadonlySet<number>;

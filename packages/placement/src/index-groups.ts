@@ -18,15 +18,15 @@ export function indexGroupOfSlot(slot: number, indexGroups: number): string {
 }
 
 /**
- * Returns the groups of a split. A split is named by the number of index groups after it, which is
- * at least 2. The child gets every other slot of the parent.
+ * Returns the index group that a split divides, and the new one that takes half its index slots.
+ * `split` is the total number of index groups after that split, so at least 2.
  */
 export function groupsOfSplit(split: number): { readonly parent: string; readonly child: string } {
   const child = split - 1;
   return { parent: `index-${child - highestBit(child)}`, child: `index-${child}` };
 }
 
-/** Returns the splits that took a cluster from `before` to `after` index groups, in order. */
+/** Lists the splits from `before` to `after` index groups, each as the resulting group count. */
 export function splitsBetween(before: number, after: number): number[] {
   return Array.from({ length: after - before }, (_, at) => before + 1 + at);
 }

@@ -6,7 +6,7 @@ import { nodesBesideDomain, promisedNodesOf, zoneConditionProblem } from './zone
 
 /** Backfills fill a disk only to this fraction of its capacity, unless no other has free space. */
 export const FILL_MAX = 0.9;
-/** The cluster-wide limit on concurrent backfills grows by `backfillsMax` per this many disks. */
+/** A cluster may run `backfillsMax` concurrent backfills for every this many disks. */
 const DISKS_PER_BUDGET = 16;
 /**
  * Bytes that the planner assumes even for an empty shard slot, as a fraction of the smallest disk.
@@ -38,7 +38,7 @@ interface Target {
   readonly rank: readonly number[];
 }
 
-/** The cluster-wide limit on concurrent backfills. Urgent and voluntary ones count separately. */
+/** The cluster-wide limit on concurrent backfills. Urgent ones have a separate, equal limit. */
 export function movesAtOnce(disks: number, backfillsMax: number): number {
   return backfillsMax * Math.max(1, Math.floor(disks / DISKS_PER_BUDGET));
 }
@@ -89,7 +89,7 @@ export class MoveDraft {
     return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
   }
 
-  /** Counts a slot move against the concurrency limits. An urgent one does not load `from`. */
+  /** Counts a backfill against the concurrency limits of `to` and, unless urgent, of `from`. */
   count(kind: MoveKind, from: DiskId, to: DiskId): void {
     const { urgent, voluntary } = this.#running;
     for (const running of kind === 'urgent' ? [urgent, voluntary] : [voluntary]) {
@@ -131,7 +131,7 @@ export class MoveDraft {
     if (target === null || this.isBusy(kind, target.disk.diskId)) return false;
     const { diskId: targetDiskId } = target.disk;
     const bytes = this.slotBytes(group);
-    // Only rebalancing names its target. It is optional, so it must not overfill that disk.
+    // A rebalancing move (`rules.only`) is optional, so skip it if it would overfill its target.
     if (rules.only !== undefined && this.#fillOf(target.disk, bytes) > FILL_MAX) return false;
     this.count(kind, from, targetDiskId);
     this.#moving.add(group.pgId);
@@ -141,7 +141,7 @@ export class MoveDraft {
     return true;
   }
 
-  /** True when some disk can take the slot, now or later. */
+  /** True if the shard slot can move to some disk, now or once other moves have finished. */
   hasTarget(group: PlacementGroup, slot: number): boolean {
     return this.#chooseTarget('urgent', group, slot, { floor: 0 }) !== null;
   }

@@ -4,7 +4,7 @@ import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
-/** Up to this many disks per failure domain, ties are not randomised: few combinations exist. */
+/** Equally loaded disks are picked at random only in failure domains with more disks than this. */
 const UNMIXED_DISKS_MAX = 4;
 
 /** Each disk's shard slots per byte of capacity. Less loaded disks are preferred. */
@@ -31,7 +31,6 @@ export interface SlotRules {
    * seeds the choice among equal disks.
    */
   readonly rotation: number;
-  /** The disks to choose from; see {@link disksByDomain}. */
   readonly domains: DisksByDomain;
 }
 
@@ -81,8 +80,8 @@ export function placeSlots(rules: SlotRules, load: DiskLoad): readonly DiskId[] 
 }
 
 /**
- * Returns the best of `disks` that is not in `taken`: first on an unused node, then with the least
- * load. Less than half a slot is no difference, because no two real disks have the same capacity.
+ * Picks a disk that is not in `taken`, preferring nodes with the fewest taken disks, then the
+ * lowest load. Loads within half a shard slot are a tie, since disk capacities vary slightly.
  */
 function leastLoaded(
   disks: readonly DiskEntry[],

@@ -22,9 +22,9 @@ interface Share {
 }
 
 /**
- * Rebalances (M4): moves shard slots from the fullest disks to the emptiest, measured as slot bytes
- * per byte of capacity. Used bytes would mislead, because a moved slot's strays remain for a while.
- * Placement groups of each kind and zone are balanced separately, as they grow alike.
+ * Rebalances (M4): moves shard slots from the fullest disks to the emptiest. Fullness counts the
+ * bytes of assigned slots, not used bytes, because moved shards stay on their old disk for a while.
+ * Placement groups are balanced per kind and zone, since groups that share both grow equally fast.
  *
  * After a move, the target is still emptier than the source was, so planning terminates.
  */
@@ -114,7 +114,7 @@ function moveToOneOf(
     fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
   for (const target of targets) {
     const { disk: to } = target;
-    // Stop if even the largest disk would not improve the balance. Later targets are fuller.
+    // Targets are sorted emptiest first. If this one is too full at any capacity, so are the rest.
     if (fillOf(target) + bytes / largestBytes > fillMax(largestBytes)) return null;
     const isOtherZone = to.zone !== from.zone;
     if (isOtherZone && slotsInZone(map, group, to.zone) >= slotsInZone(map, group, from.zone))

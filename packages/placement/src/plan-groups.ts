@@ -27,7 +27,7 @@ export const GROUPS_MAX = 65_536;
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
 /** Most placement groups that one plan opens, and most that it seals. Later plans do the rest. */
 const CHANGES_PER_PLAN_MAX = 1_000;
-/** Shard slots per disk to open in an outage: enough to bring every live disk into use. */
+/** Shard slots per disk for the placement groups opened in an outage: enough to use every disk. */
 const OUTAGE_SLOTS_PER_DISK = 2;
 
 /**
@@ -83,8 +83,8 @@ function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
 /** Plans the placement groups of one storage class, given its map from `mapOfClass`. */
 function planFamily(map: ClusterMap, options: GroupPlanOptions, hasCapacity: boolean): GroupPlan {
   const { moves: backfill, isAtRest } = planMoves(map, options);
-  // Rebalance before opening more groups. New groups go to the disks with the fewest slots, so new
-  // disks would otherwise get both those and their share of the old slots.
+  // Finish rebalancing before opening more placement groups. Otherwise an added disk would be
+  // overloaded: it would get the new groups' shard slots as well as its share of the existing ones.
   const maySpread = hasCapacity && isAtRest && (options.isSettled || map.usage === undefined);
   const { open, seal }: GroupDraft = { open: [], seal: [] };
   for (const kind of ['erasure', 'replica'] as const) {
@@ -174,7 +174,7 @@ function planKind(
     (group) => group.state === 'active' && isGroupWritable(map, group),
   );
 
-  // A group in backfill will reopen, so it is not replaced while others are fully writable.
+  // Count placement groups in backfill too: they will reopen, and so need no replacement.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
   const domains = disksInService(map);
   const isSmall = kindOfProfile(map.settings.erasureProfile) !== kind;
@@ -237,7 +237,7 @@ function openNormal(
     if (!isWanted) {
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
-      // Open no more while slots must move: an underused disk may be about to receive them.
+      // Open no extra groups while shard slots are due to move: they may fill the underused disks.
       waitsForMoves ??= hasSlotToMove(map, normal);
       if (waitsForMoves) return opened;
     }
@@ -278,7 +278,7 @@ function underusedDisks(
   return underused;
 }
 
-/** Provides reduced-profile placement groups, reopening writable sealed ones before adding any. */
+/** Plans placement groups with reduced redundancy. Reopens writable sealed ones first. */
 function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,

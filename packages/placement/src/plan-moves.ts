@@ -73,7 +73,7 @@ export function planMoves(
   return { moves, isAtRest: moves.length === 0 };
 }
 
-/** True for an unwritable disk, unless it is merely full: that one needs rebalancing the most. */
+/** True for a disk whose outage pauses rebalancing: it is unwritable, and not merely full. */
 function isOut(map: ClusterMap, diskId: DiskId): boolean {
   const isFull = map.disks.get(diskId)?.state === 'full' && isDiskReadable(map, diskId);
   return !isFull && !isDiskWritable(map, diskId);
@@ -112,7 +112,7 @@ export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup):
 
 /** True for a disk on which a backfill cannot finish, so that it may be retargeted. */
 export function isUnfitTarget(map: ClusterMap, diskId: DiskId): boolean {
-  // A full disk may stay full. The shards that it already received become strays and are deleted.
+  // A full disk is unfit too, as it may stay full. Shards already copied to it are deleted later.
   const disk = map.disks.get(diskId);
   if (disk?.state !== 'online' || disk.pool !== map.pool) return true;
   return !isDiskReadable(map, diskId) || leavingIntent(map, diskId) !== null;
@@ -126,7 +126,6 @@ export function hasSlotToMove(map: ClusterMap, groups: readonly PlacementGroup[]
   );
 }
 
-/** Returns `reasonToLeave` memoised by disk. */
 function leavesOf(map: ClusterMap, grace: Grace): (diskId: DiskId) => Leave | null {
   const leaves = new Map<DiskId, Leave | null>();
   return (diskId) => getOrAdd(leaves, diskId, () => reasonToLeave(map, diskId, grace));
@@ -157,7 +156,7 @@ function planLeaving(
       const leave = leaveOf(diskId);
       if (leave !== null) return [{ group, slot, ...leave }];
       if (group.backfill === null) return [];
-      // Retarget although the source is healthy: only a finished backfill unseals the group.
+      // The backfill needs a new target: its placement group takes no writes until it finishes.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
   });
@@ -198,7 +197,7 @@ function mayArrive(map: ClusterMap, target: DiskId, options: MoveOptions): boole
   return map.disks.get(target)?.state !== 'full' && reasonToLeave(map, target, options) === null;
 }
 
-/** Returns why a slot should leave a disk; null when it may stay. */
+/** Returns why shard slots should move off a disk, and how urgently; null if they may stay. */
 export function reasonToLeave(
   map: ClusterMap,
   diskId: DiskId,
@@ -283,8 +282,8 @@ function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   for (const group of groups) {
     if (!draft.hasCapacity('voluntary')) return;
     const promised = promisedNodesOf(map, group);
-    // A multi-zone placement group always survives a zone loss. A one-zone group can fall short:
-    // when its zone gets a second node, it must survive the loss of a node instead of a disk.
+    // Skip a multi-zone group that only has to survive a zone loss: it always does. A one-zone
+    // group needs the check, since it must survive a node loss once its zone has a second node.
     if (promised === 0 && group.zone === undefined) continue;
     const now = nodesBesideDomain(map, group.profile, group.slots, group.zone);
     if (now >= promised) continue;

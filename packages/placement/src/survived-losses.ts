@@ -84,11 +84,10 @@ export function describeSurvival(losses: SurvivedLosses): string {
 
 interface ZoneShape {
   readonly zones: number;
-  /** The replica count of each node in a zone of this shape. */
+  /** The number of replicas on each node of one zone, in descending order. */
   readonly perNode: readonly number[];
 }
 
-/** Groups the zones by the numbers of replicas on their nodes. */
 function zoneShapes(replicas: readonly PlacedReplica[]): ZoneShape[] {
   const zones = [...groupBy(replicas, ({ zone }) => zone).values()].map((ofZone) =>
     [...countEach(ofZone.map(({ nodeId }) => nodeId)).values()].sort((a, b) => b - a),

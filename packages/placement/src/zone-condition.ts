@@ -99,7 +99,7 @@ export function promisedNodes({ settings }: Pick<ClusterMap, 'settings'>): numbe
   return settings.survive === 'zone+1' ? 1 : 0;
 }
 
-/** Node losses beyond a failure domain that a placement group must survive; 0 if one-zone. */
+/** Node losses that a placement group must survive on top of a zone loss; 0 if it is one-zone. */
 export function promisedNodesOf(
   map: Pick<ClusterMap, 'settings'>,
   { zone }: Pick<PlacementGroup, 'zone'>,

@@ -1,7 +1,4 @@
-/**
- * Default length limit of a text field. The checks in this file avoid a schema library: most
- * commands have these fields, and their schemas took half of the validation time.
- */
+/** Checks for common command fields. Hand-written, as schemas took half of the validation time. */
 import { isDictionary } from '@azimuth/common';
 import type { Dictionary } from '@azimuth/common';
 

@@ -152,7 +152,7 @@ export interface RootQueries {
       readonly after: string | null;
       readonly prefix: string;
       readonly limit: number;
-      /** Ends the page at this total configuration length. Release 1.0 ignores it. */
+      /** Ends the page once its buckets' configurations total this length. 1.0 ignores it. */
       readonly lengthMax?: number;
     },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
@@ -205,7 +205,7 @@ export interface IndexQueries {
     { readonly head: VersionHead; readonly body: VersionBody | null } | null
   >;
   readonly ListObjects: Of<ListQuery<ListPosition>, ListObjectsResult>;
-  /** The version that was current at a point in time; `gone` if it was permanently deleted. */
+  /** Returns the version that was current at a time, or `gone` if it was permanently deleted. */
   readonly GetVersionAt: Of<
     ObjectAddress & PointInTime & { readonly withBody: boolean },
     IndexQueries['GetVersion']['result'] | 'gone'
@@ -239,7 +239,7 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly sinceMs: number; readonly from: Uint8Array | null },
     { readonly counts: readonly ChangeCount[]; readonly next: Uint8Array | null }
   >;
-  /** Lists by id the buckets with versions in a recovery window, and their oldest removal. */
+  /** Lists the buckets that hold recoverable deleted versions, with the oldest deletion time. */
   readonly ListKeepingBuckets: Of<
     { readonly after: string | null },
     readonly { readonly bucketId: string; readonly oldestMs: number }[]
@@ -254,12 +254,12 @@ export interface IndexQueries {
     ObjectAddress & { readonly from: Uint8Array | null },
     { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
   >;
-  /** The import state of each key. Without an import, all are `sealed` (closed to imports). */
+  /** Returns whether an import may still change each key. Without an import, all are `sealed`. */
   readonly GetKeyStates: Of<
     { readonly bucketId: string; readonly keys: readonly string[] },
     readonly KeyState[]
   >;
-  /** Lists the keys from `fromKey` on that are closed to the import or have a report. */
+  /** Lists keys from `fromKey` on that the import may no longer change, or had a problem with. */
   readonly ListImportedKeys: Of<
     { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
     readonly ImportedKey[]
@@ -312,8 +312,8 @@ export interface IndexQueries {
     readonly (BlobReference | null)[]
   >;
   /**
-   * Scans the referenced blobs for those in one of `pgIds` and those that are marked as lost.
-   * `next` is null on the last page; others may be empty.
+   * Lists the referenced blobs that are in one of `pgIds` or are marked as lost. A page may be
+   * empty; the scan is complete only when `next` is null.
    */
   readonly ScanBlobs: Of<
     { readonly pgIds: readonly number[]; readonly after: string | null },
@@ -363,10 +363,10 @@ export interface IndexQueries {
     readonly VersionAddress[]
   >;
   /**
-   * The next inline bodies to move to blobs, oldest first: those with at least `keptBytes` of newer
-   * ones. The responding node holds the cursor, because each replica has its own order. It restarts
-   * with `isRewound`, and at startup. A page may be empty before the end. A busy node keeps more
-   * than `keptBytes` while it has free space.
+   * Returns the next inline bodies to move to blobs, oldest first. The newest `keptBytes` of bodies
+   * stay inline, or more on a busy node with free space. The responding node keeps the cursor, as
+   * each replica stores bodies in its own order. `isRewound` or a restart resets the cursor. A page
+   * may be empty before the end.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },
@@ -380,7 +380,7 @@ export interface IndexQueries {
       readonly isAtEnd: boolean;
     }
   >;
-  /** True when the bucket has ever had a version here that is tiered without a lifecycle rule. */
+  /** True if the bucket ever had an Intelligent-Tiering or archived version in this index group. */
   readonly HasTieredVersions: Of<{ readonly bucketId: string }, boolean>;
   /** When the last Object Lock on a version under this KMS key expires; see `lockEndMs`. */
   readonly GetLockEndOfKey: Of<{ readonly keyArn: string }, number>;

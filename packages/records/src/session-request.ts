@@ -26,7 +26,7 @@ const intent = z.discriminatedUnion('kind', [
     kind: z.literal('change'),
     add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
     remove: nodeIds,
-    /** Adds nodes that vote only in index groups. `if-wanted`: only if their zone needs more. */
+    /** Makes the added nodes vote only in index groups. `if-wanted`: add them only if needed. */
     hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
   // Allows or forbids Raft leadership for one node, or for all nodes of a zone.

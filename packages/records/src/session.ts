@@ -17,7 +17,6 @@ import type { GroupMembership, MetadataNodeEntry } from './cluster/metadata-reco
 import type { VolumeStatus } from './cluster/space-levels';
 import type { NodeHeartbeat } from './session-request';
 
-/** The response to a `SessionRequest`. */
 export type SessionResponse =
   | { readonly ok: true; readonly result: unknown; readonly logIndex?: ResponseLogIndex }
   | {
@@ -34,9 +33,9 @@ export type SessionResponse =
 type ResponseLogIndex = number | null;
 
 /**
- * What one replica knows about blobs. A blob can be committed only up to a certain age. If the time
- * of the replica is past that age, an unreferenced blob stays unreferenced. Do not rely on a single
- * replica: it may have silently lost the reference to bit rot.
+ * One replica's report of which blobs it references. A blob that is unreferenced and too old to
+ * commit at `appliedMs` stays unreferenced. Do not rely on a single replica: it may have silently
+ * lost the reference to bit rot.
  */
 export interface BlobWitness {
   readonly nodeId: string;
@@ -46,7 +45,7 @@ export interface BlobWitness {
   readonly isReferenced: readonly boolean[];
 }
 
-/** The responses of an index group's reachable hosts, and the number of all its hosts. */
+/** The blob reference reports of an index group's reachable replicas, out of `nodeCount`. */
 export interface BlobWitnesses {
   readonly nodeCount: number;
   readonly witnesses: readonly BlobWitness[];
@@ -68,7 +67,7 @@ export interface HeartbeatResult {
 export type WatchResult = {
   /** The root leader's latest log position and epoch, for rollback detection. */
   readonly history?: History;
-  /** The quorum confirmed the state at least this long after the request had arrived. */
+  /** Lower bound on the time from the request's arrival until a quorum confirmed this state. */
   readonly waitedMs?: number;
   /** True when the cluster has had neither requests nor changes for a few seconds. */
   readonly isQuiet?: boolean;
@@ -107,7 +106,7 @@ export interface ClusterMapDelta extends Omit<ClusterMapDocument, 'settings'> {
   readonly removedNodes: readonly string[];
   readonly removedDisks: readonly string[];
   readonly removedGroups: readonly number[];
-  /** Keys of the removed intents. */
+  /** Keys of the removed operator intents, such as a drain or maintenance. */
   readonly removedIntents: readonly string[];
   readonly removedBuckets: readonly string[];
   readonly removedIdentities: readonly Pick<IdentityEntry, 'kind' | 'name'>[];
@@ -129,7 +128,7 @@ export interface ReplicaIntegrity {
   readonly applyVersion: number;
   /** Hashes chained over the applied changes. The last one is at the applied index. */
   readonly digests: readonly StateMark[];
-  /** Hashes over all records, as a scan read them back. */
+  /** Hashes of the whole state, each computed by reading every stored record. */
   readonly stateScans: readonly StateMark[];
 }
 
@@ -180,7 +179,6 @@ export interface StorageSighting extends NodeHeartbeat {
   };
 }
 
-/** An index group's size and split status. */
 interface SlotsStatus {
   /** The last split in which the index group took part; 0 for none. */
   readonly split: number;

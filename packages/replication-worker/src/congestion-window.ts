@@ -30,7 +30,7 @@ export class CongestionWindow {
     return this.#round;
   }
 
-  /** True while only one copy at a time tries, because nothing succeeds. */
+  /** True while failures have shrunk the window to one copy at a time, and none has succeeded. */
   get isStalled(): boolean {
     return this.#size === 1 && this.#failures > 0;
   }
@@ -41,8 +41,8 @@ export class CongestionWindow {
   }
 
   /**
-   * Records the failure of a copy that began in `round`, and returns the pause in ms. The copies of
-   * one round often fail together, so only the first counts.
+   * Halves the congestion window after a failed copy, and returns the backoff in ms. Concurrent
+   * copies often fail together, so only the first failure among those begun in `round` counts.
    */
   fail(round: number): number {
     if (round !== this.#round) return 0;

@@ -11,9 +11,8 @@ const COPIED_EVENTS: ReadonlySet<VersionEventKind> = new Set([
   'copy-requested',
 ]);
 
-/** A version whose copy has to be brought up to date. */
+/** A task to replicate one object version, or changes to it, to a destination bucket. */
 export interface CopyTask {
-  /** The index group of the key. */
   readonly group: string;
   readonly key: string;
   readonly versionId: string;
@@ -24,7 +23,6 @@ export interface CopyTask {
   readonly sinceMs: number;
   /** True when the task's first event is the creation of the version. */
   readonly isNew: boolean;
-  /** The number of failed attempts to copy the version. */
   readonly attempts: number;
 }
 
@@ -153,7 +151,7 @@ export class CopyQueue {
   }
 }
 
-/** Removes the handled events at the beginning. */
+/** Removes events from the front of `events`, up to the first one that is not in `done`. */
 function settle({ events, done }: OpenEvents): void {
   let count = 0;
   while (count < events.length && done.delete(events[count]?.position ?? 0)) count += 1;

@@ -28,7 +28,6 @@ export interface CopyContext {
   readonly metadata: Pick<MetadataClient, 'index' | 'queryIndex'>;
   readonly bucketId: string;
   readonly owner: string;
-  /** Name of the destination bucket. */
   readonly name: string;
   readonly destination: Destination;
   readonly rules: readonly ReplicationRule[];
@@ -84,7 +83,7 @@ export async function copyVersion(
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
     await restoreNewest(context, task).catch((next: unknown) => {
-      // On the last try, ignore a permanent rejection, or this key would block all others (S4).
+      // On the last try, ignore a permanent error, or this key would stall replication (S4).
       if (!isLastTry || !(next instanceof DestinationError) || next.scope === 'temporary')
         throw next;
     });
@@ -156,9 +155,9 @@ function asOpen(
 }
 
 /**
- * Sends a version to a destination that orders versions by arrival (R-24). A newer version that the
- * copy will hide is first marked PENDING, so it is resent even after a crash. Returns the copy's
- * version id if it is the destination's current version.
+ * Sends a version to a destination where the last version to arrive becomes current (R-24). If a
+ * newer version is already there, it is first marked PENDING, so that it is resent even after a
+ * crash. Returns the copy's version id if it is the destination's current version.
  */
 async function sendInOrder(
   context: CopyContext,
@@ -179,7 +178,7 @@ async function sendInOrder(
   }
   await requestAgain(context, task, newer);
   const copyId = await send(context, version);
-  // Another replication worker with the same stream may have sent a newer version meanwhile.
+  // If another worker sent a newer version meanwhile, requeue it so that it ends up current.
   await requestAgain(context, task, await findNewerCopy(context, task, head));
   // Earlier copies of this version also need its tag, ACL and lock changes.
   if (newer === null) await sendChange(context, version);
@@ -197,7 +196,7 @@ async function isBelowArchive(
   newer: CopiedVersion | null,
 ): Promise<boolean> {
   if (newer !== null && needsRestore(newer.head)) return true;
-  // Only an old version's first copy can expose stale data that the destination never had.
+  // The remaining check applies only to the first copy of a pre-existing object version.
   if (isNew || head.isDeleteMarker || state.copyIds !== undefined) return false;
   const query = { bucketId, key, versionId: null, withBody: false };
   const newest = (await metadata.queryIndex(group, 'GetVersion', query, { signal }))?.head;
@@ -206,8 +205,8 @@ async function isBelowArchive(
 }
 
 /**
- * Requeues the key's newest replicated version, because a deleted or failed one may have been meant
- * to supersede an old copy (R-24). Returns where to resume the search, or null when done.
+ * Queues the key's newest replicated version to be sent again, since a deleted or failed version
+ * may leave an older one current at the destination (R-24). Returns a search cursor; null if done.
  */
 async function restoreNewest(
   context: CopyContext,
@@ -221,8 +220,8 @@ async function restoreNewest(
 }
 
 /**
- * Runs `restoreNewest` for a deleted version. No status could show that the search was abandoned,
- * so an unfinished one throws a temporary error and resumes on the task's next attempt.
+ * Runs `restoreNewest` for a deleted version. Such a version cannot be marked FAILED, so an
+ * unfinished search throws a temporary error instead, and resumes on the task's next attempt.
  */
 async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promise<void> {
   const next = await restoreNewest(context, task, unfinishedSearches.get(task));
@@ -232,7 +231,7 @@ async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promi
 }
 
 /**
- * Returns the key's newest replicated version that is newer than `head`, or null.
+ * Returns the key's newest replicated version if it is newer than the given one, or else null.
  *
  * @throws DestinationError when the key has too many versions to search
  */
@@ -246,7 +245,7 @@ async function findNewerCopy(
   return found;
 }
 
-/** Marks `version` PENDING again. Its event follows the task's, so it is sent afterwards (Q1). */
+/** Marks `version` PENDING, so that it is replicated again after `task` has finished (Q1). */
 async function requestAgain(
   context: CopyContext,
   task: CopyTask,
@@ -262,7 +261,7 @@ async function requestAgain(
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
   const { head, state } = version;
-  // A plain S3 store may have other tags or a weaker lock than those that came with the copy.
+  // A repair resends tags and lock to a third-party S3 store, which may not have kept them as sent.
   const hasAttributes = hasLock(head) || Object.keys(head.tags).length > 0;
   const isRepaired = state.isRepair === true && hasAttributes && 'findOnTop' in context.destination;
   if (head.changed === undefined && !isRepaired) return false;
@@ -292,8 +291,8 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     await destination.putMarker(sent, signal);
     return null;
   }
-  // This version is a replica, which sends only attribute changes (R-9). If the destination has
-  // deleted it, do not recreate it.
+  // For a version that was itself replicated here, only attribute changes are sent (R-9). So do not
+  // recreate it if the destination lacks it.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // R-7: nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

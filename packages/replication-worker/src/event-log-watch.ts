@@ -10,7 +10,6 @@ import { Wakeup } from './wakeup';
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 500;
 
-/** A consumer's position in a bucket's event log. */
 interface ConsumerPosition {
   readonly bucketId: string;
   readonly consumer: string;
@@ -59,7 +58,6 @@ export class EventLogWatch {
     if (!waiter.isRegistered) throw new StoreError('NOT_FOUND', { consumer: cursor.consumer });
   }
 
-  /** Polls the index group's event logs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     let pauseMs = PAUSE_MS_MIN;
     while (!signal.aborted) {
@@ -77,7 +75,7 @@ export class EventLogWatch {
 
   /** Polls the event logs once. Returns true if it woke a waiter. */
   async #poll(signal: AbortSignal): Promise<boolean> {
-    // Ignore waiters that arrive during the poll: its result may be older than their state.
+    // Serve only the current waiters: the poll's result may be too old for one that arrives later.
     const waiters = [...this.#waiters];
     const found = await readEventLogs(this.#options.metadata, this.#group, signal, {
       consumerPrefix: REPLICATION_CONSUMER,

@@ -19,7 +19,7 @@ import { ReplicationWorker } from './replication-worker';
 import { destinationOfTarget } from './target-destination';
 import { openContent } from './version-content';
 
-/** Process-wide copy concurrency, in units of `copiesPerDestinationMax`. An account gets half. */
+/** The process's limit on concurrent copies, as a multiple of `copiesPerDestinationMax`. */
 const DESTINATIONS_AT_FULL_SPEED = 8;
 
 /**
@@ -69,7 +69,7 @@ export async function runReplication(
           if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
           return openContent({ ...version, bucket }, { dataPath, keys, mayDecrypt, bandwidth });
         },
-        // The data path uses half of `bodyMemoryBytes` for reads.
+        // Limit copies to the data path's read budget, which is half of `bodyMemoryBytes`.
         memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),
         copies: new FairSemaphore({ permits: DESTINATIONS_AT_FULL_SPEED * copiesMax }),
         copiesMax,

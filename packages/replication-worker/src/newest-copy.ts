@@ -8,7 +8,7 @@ import type { Destination } from './destination/destination';
 /** First page size when searching a key's newest replicated version. It nearly always suffices. */
 const FIRST_PAGE_VERSIONS = 4;
 const PAGE_VERSIONS = 500;
-/** Most pages per search. Each costs one metadata query and up to two destination requests. */
+/** Most pages to search for a key's newest replicated version. Each costs up to 3 requests. */
 const PAGES_MAX = 21;
 
 interface SearchContext {
@@ -20,7 +20,6 @@ interface SearchContext {
   readonly signal: AbortSignal;
 }
 
-/** A version with the state of its copy. */
 export interface CopiedVersion {
   readonly head: VersionHead;
   readonly state: ReplicationState;
@@ -33,8 +32,8 @@ interface SearchResult {
 }
 
 /**
- * Searches the newest version of a key above `sequence` that has a copy in a plain S3 store, or
- * will get one (R-24). Reads about 10,000 versions at most, from the newest one or from `after`.
+ * Finds a key's newest version, newer than `from.sequence`, that is or will be replicated to a
+ * third-party S3 store (R-24). Reads about 10,000 versions at most; `from.after` resumes a search.
  */
 export async function searchNewestCopy(
   context: SearchContext,

@@ -91,9 +91,9 @@ export class ReplicationStream {
   readonly #window: CongestionWindow;
   readonly #queueShrunk = new Wakeup();
   readonly #running = new Set<Promise<void>>();
-  /** Tasks that once got a bucket-wide rejection. A second one fails only their version (S4). */
+  /** Copies once rejected with a bucket-level error. If it recurs, only that version fails (S4). */
   readonly #refused = new WeakSet<CopyTask>();
-  /** Running backoff timers (S2). Counted, as a timer can fire before the clock shows it due. */
+  /** Number of pending backoff timers (S2). A deadline would not do: timers can fire early. */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
   #obstacle: string | null = null;
@@ -108,7 +108,6 @@ export class ReplicationStream {
   /** Counts the versions that have left the queue as FAILED. */
   #failures = 0;
   #nextBacklogMs = -Infinity;
-  /** Tasks whose versions are marked as overdue. */
   readonly #overdue = new WeakSet<CopyTask>();
 
   constructor(source: StreamSource, destination: Destination, context: StreamContext) {
@@ -168,8 +167,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Opens the event logs. For a new consumer, bucket scans requeue the earlier versions. The scans
-   * are also requested before registering, so that a crash in between cannot skip them.
+   * Opens the event logs, registering as their consumer if needed. A new consumer finds earlier
+   * versions by bucket scans, requested both before and after registering in case of a crash.
    */
   async #register(): Promise<void> {
     try {
@@ -228,7 +227,7 @@ export class ReplicationStream {
       this.#unpark(batch.events);
       this.#copyNext();
       if (batch.events.length > 0) {
-        // Events that need no copy are already handled, so the position may have advanced.
+        // Checkpoint the event log position: events that need no copy advance it at once.
         this.#storeSoon();
         continue;
       }
@@ -245,7 +244,7 @@ export class ReplicationStream {
     }
   }
 
-  /** After new failures, retries versions that the destination rejected as future-dated (S5). */
+  /** Periodically retries versions rejected for being ahead of the destination's clock (S5). */
   async #watchHorizon(): Promise<void> {
     let handled = -1;
     while (!this.#signal.aborted) {
@@ -278,7 +277,6 @@ export class ReplicationStream {
     this.#overdue.add(task);
   }
 
-  /** Begins as many copies as may run now. */
   #copyNext(): void {
     if (this.#pauses > 0) return;
     while (this.#running.size < this.#window.size && !this.#signal.aborted) {
@@ -441,8 +439,8 @@ export class ReplicationStream {
   }
 
   /**
-   * The time before which all writes have reached the destination, to send with each copy. A
-   * future-dated one is reset to 0, because the destination would refuse every copy with it.
+   * Returns the time before which all writes have reached the destination. It is sent with each
+   * replica. If it lies in the future it is reset to 0, or the destination would reject them all.
    */
   #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
     const nowMs = Math.floor(this.#context.clock.wallMs());
@@ -464,8 +462,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Reads when a scan to resend lost copies last began. Each copy carries that time, which tells
-   * the destination to distrust earlier claims that it had received all writes.
+   * Reads the start time of the last scan that resends lost replicas. Each replicated version
+   * carries this time, so that the destination discards the recovery points reported before it.
    */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;

@@ -107,7 +107,6 @@ export class ReplicationWorker {
       runner = new JobRunner([job], host);
       return runner.run(signal);
     };
-    // Hold no lease while no bucket is replicated.
     const isNeeded = (): boolean => this.#wanted().size > 0;
     const onRebalance = (): void => runner?.wake('replication');
     await Promise.all([
@@ -154,7 +153,7 @@ export class ReplicationWorker {
   /** Returns a function that lists the index groups for which this worker runs a given stream. */
   #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
-    // With one index group, partition by stream id, to agree with release 1.0.0 on the owner.
+    // With one index group, assign by stream id, so release 1.0.0 workers compute the same owner.
     if (all.length === 1) return ({ id }) => (share.owns(id) ? all : []);
     const lanes = new Map<number, readonly string[]>();
     return ({ hash }) => {

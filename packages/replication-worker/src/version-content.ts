@@ -10,7 +10,7 @@ import { DestinationError } from './destination/destination';
 import type { VersionContent } from './destination/destination';
 import { failureOfTransfer } from './destination/destination-failure';
 
-/** A version, and the key that its rule names for copies with SSE-KMS. */
+/** A version to replicate, and the destination KMS key that its replication rule names. */
 export interface ContentRequest {
   readonly bucket: BucketRecord;
   readonly head: VersionHead;

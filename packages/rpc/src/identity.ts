@@ -22,7 +22,7 @@ export interface TlsMaterial {
   readonly caPem: Buffer;
   readonly certPem: Buffer;
   readonly keyPem: Buffer;
-  /** Address overrides. Kept with the TLS material, so that no connection can bypass them. */
+  /** Maps a peer's advertised address to the one to dial. Kept here, as all connections use TLS. */
   readonly addressMap?: AddressMap;
 }
 
@@ -81,7 +81,6 @@ export function identityOfCertificate(certificate: Certificate): PeerIdentity | 
   return identities.length === 1 ? (identities[0] ?? null) : null;
 }
 
-/** The peer that a client wants to connect to. */
 export interface ExpectedPeer {
   readonly clusterId: string;
   readonly expectedRole: Role;

@@ -21,7 +21,7 @@ export function loadDefinition(file: string): PackageDefinition {
   });
 }
 
-/** Drops the index signature of a generated definition, which would admit any method name. */
+/** Drops a generated type's index signature, which would admit any method name. */
 type Declared<Service> = {
   readonly [Name in keyof Service as string extends Name ? never : Name]: Service[Name];
 };
@@ -31,7 +31,6 @@ function loadService(name: string): unknown {
   return loadDefinition(`azimuth/${file}/v1/${file}.proto`)[`azimuth.${file}.v1.${name}`];
 }
 
-/** The service definitions of `proto/`, typed by the generated types. */
 export const metadataService = loadService('Metadata') as Declared<MetadataDefinition>;
 export const raftService = loadService('Raft') as Declared<RaftDefinition>;
 export const storageService = loadService('Storage') as Declared<StorageDefinition>;

@@ -87,7 +87,6 @@ export class SessionClient {
   /** When a connection was last needed but missing. Reconnecting stops IDLE_MS later. */
   #wantedMs = 0;
   #cancelIdleCheck: () => void = () => undefined;
-  /** Cancels the timeout of the outstanding ping; null when there is none. */
   #cancelPing: (() => void) | null = null;
 
   constructor(peer: PeerAddress, options: SessionClientOptions) {
@@ -100,7 +99,6 @@ export class SessionClient {
     this.#inFlightCallsMax = options.inFlightCallsMax ?? IN_FLIGHT_CALLS_MAX;
   }
 
-  /** True while a stream is open. */
   get isConnected(): boolean {
     return this.#state.kind === 'open';
   }
@@ -213,7 +211,7 @@ export class SessionClient {
     if (this.#state.kind !== 'open' || this.#cancelPing !== null) return;
     this.#outgoing.push(PING);
     this.#cancelPing = this.#clock.schedule(KEEPALIVE_TIMEOUT_MS, () => {
-      // Wait a little longer: after a stall of this process, timers run before sockets are read.
+      // Wait a little longer: if this process stalled, the reply may still be unread in the socket.
       this.#cancelPing = this.#clock.schedule(OVERDUE_MS / 10, () =>
         this.#lose(new StoreError('TIMEOUT', { peer: this.#address() })),
       );
@@ -236,7 +234,6 @@ export class SessionClient {
     this.#attempt = 0;
     this.#endPing();
     for (const { id, body } of frames) {
-      // A call that timed out is no longer pending, so its late response is dropped.
       const pending = this.#settle(id);
       pending?.resolve(body);
     }

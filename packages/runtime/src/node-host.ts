@@ -12,7 +12,6 @@ export interface NodeEndpoints extends AdminEndpoints {
   readonly registry: Registry;
 }
 
-/** What a node gets from the server or worker in which it runs. */
 export interface NodeHost {
   readonly host: Host;
   readonly local: LocalNodes;

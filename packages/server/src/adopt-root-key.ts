@@ -11,7 +11,7 @@ const POLL_MS = 50;
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    // Test for an abort only while unready, so a server stopped just after startup records its key.
+    // Check for shutdown only here, so that a server that became ready always records its root key.
     if (signal.aborted) return;
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }

@@ -25,7 +25,7 @@ export interface ClusterKeys {
   readonly authoritySeeds: readonly Buffer[];
   /** Encrypts the certificates in a data directory. Same format as a root key. */
   readonly fileKey: Buffer;
-  /** Authenticates the admin API on the admin port. It has the form of a root key. */
+  /** The key that authenticates callers on the admin port. Same format as a root key. */
   readonly adminKey: Buffer;
   readonly rootKey: Buffer;
   readonly accessKey: string;

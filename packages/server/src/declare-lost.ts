@@ -102,7 +102,7 @@ function hasStrayFiles(disk: string, host: Host): Promise<boolean> {
   );
 }
 
-/** Resets the server to have no cluster, and quarantines its metadata and recorded disks. */
+/** Clears the server's cluster membership, and quarantines its metadata and its disks' files. */
 async function loseServer(data: string, state: ServerState | null, host: Host): Promise<string[]> {
   const disks = await findDisks(state?.disks.map(({ path }) => path) ?? [], host);
   const own = disks.filter(({ clusterId }) => clusterId === state?.cluster?.clusterId);

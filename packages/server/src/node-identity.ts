@@ -4,6 +4,5 @@ import type { TlsMaterial } from '@azimuth/rpc';
 export interface NodeIdentity {
   readonly tls: TlsMaterial;
   readonly adminTls: TlsMaterial;
-  /** The data directory of the server. */
   readonly data: string;
 }

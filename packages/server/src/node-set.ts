@@ -17,7 +17,7 @@ interface HostedNode {
 /** The nodes that this process runs or supervises, with their combined health and metrics. */
 export class NodeSet {
   readonly local = new LocalNodes();
-  /** Why the process is not ready, apart from its nodes; null once it has started them all. */
+  /** What the process waits for before it can be ready; null once it has started all its nodes. */
   waitsFor: string | null = 'its start';
   /** True while the process is still starting other roles; see `NodeHost.isBusy`. */
   isBusy = false;

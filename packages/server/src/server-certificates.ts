@@ -56,7 +56,7 @@ interface IssuerContext extends Pick<Host, 'files' | 'rpc' | 'clock'> {
   readonly state: StateFile;
 }
 
-/** The certificates of a running server. They stay in memory, so no role depends on the file. */
+/** A running server's certificates, kept in memory so that losing their file affects no role. */
 export class ServerCertificates {
   readonly #context: IssuerContext;
   #current: Certificates | null = null;

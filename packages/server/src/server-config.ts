@@ -30,7 +30,6 @@ export const PORT_OFFSETS = {
   console: 5,
 } as const;
 
-/** Matches link-local addresses (RFC 3927; RFC 4291, 2.5.6). */
 const LINK_LOCAL = /^(169\.254\.|fe80:)/;
 
 const firstPort = z.coerce

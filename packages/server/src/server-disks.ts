@@ -71,13 +71,14 @@ export function withUnmounted(
 ): ServerDisks {
   const { found, unread } = disks;
   if (kept?.cluster == null) return disks;
-  // With no disk and no peer, a metadata rollback would go unnoticed, so let the startup fail.
+  // Let startup fail if no disk and no peer is left that could reveal a metadata rollback.
   if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
   const vacant = paths
     .map((path) => resolve(path))
     .filter((path) => !found.some((disk) => disk.path === path));
   const missing = missingDisks(kept.disks, found).map(({ path }) => path);
-  // If disks have swapped paths, any empty directory may be the mount point of a missing one.
+  // If each missing disk's recorded path is empty, only those paths are unmounted. Otherwise disks
+  // have changed paths, so treat every empty directory as unmounted.
   const isInPlace =
     new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
   const error = new StoreError('UNAVAILABLE', {

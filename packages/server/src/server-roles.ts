@@ -48,7 +48,7 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
-      // Persist that we formed a second cluster: the first may not report it again after a restart.
+      // Another cluster expects its server here. Persist that, as it may not contact us again.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
     // Restart the roles after a disaster recovery, to drop state from the discarded log entries.
@@ -70,11 +70,12 @@ export class ServerRoles {
     state.change({ address: { host: config.host, port: config.port } });
     if (hasLog(this.#context.files, config.data) || state.current.membership === 'founding')
       await startReplica(context);
-    // A sole voter elects itself. If it was rolled back or wiped, it should learn that before it
-    // acknowledges a write or deletes a shard.
+    // A sole voter may be a wiped or rolled-back member of a larger cluster. So it waits
+    // `LISTEN_MS` to hear from former peers before it starts the roles that acknowledge writes or
+    // delete shards.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Delay our registration while roles start, as requests would wait for this thread. That is
-    // needless when no peer can call yet, or when the roles start in worker processes.
+    // Starting roles blocks this thread, so delay registering with the cluster until they run. A
+    // sole voter has no peers to keep waiting, and roles in worker processes do not block it.
     nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
     await this.#contacts.handshakeIfSoleVoter();
@@ -158,8 +159,8 @@ export class ServerRoles {
   }
 
   /**
-   * If the peers behind the handshake `newer` have a quorum without our stale replica, quarantines
-   * that replica and returns true.
+   * Quarantines our rolled-back metadata replica and returns true, if the up-to-date members named
+   * in `newer` have a quorum without it.
    */
   async #rejoin(newer: Handshake, signal: AbortSignal): Promise<boolean> {
     const context = this.#context;

@@ -37,7 +37,7 @@ const stateSchema = z.object({
    * once the cluster records it as one. A server that was replaced stays `retired`.
    */
   membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
-  /** The metadata nodes that hold only index groups. */
+  /** The metadata nodes that host index groups, but do not vote in the root Raft group. */
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
   /** True from the metadata node's first startup until its replica is quarantined. */
   hasReplica: z.boolean(),
@@ -53,7 +53,7 @@ const stateSchema = z.object({
   rootKeyHash: z.string(),
   /** Evidence that this server bootstrapped a second cluster. Blocks startup until cleared. */
   secondCluster: z.string().optional(),
-  /** True when all disks of a sole server were rolled back. `status` reports it until cleared. */
+  /** True if all disks of a single-server cluster reverted to an older state. `status` warns. */
   hasOldDisks: z.boolean().optional(),
   /** True while a recovery or a restore changes the replica. The server must not start then. */
   isRecovering: z.boolean().optional(),

@@ -84,7 +84,7 @@ function roleSettings(context: ServerContext, role: NodeRole): ManagedSettings {
 }
 
 function isUsed({ disks: { found, unread }, state }: ServerContext, path: string): boolean {
-  // `found` dates from process startup. The roles may restart, so add the disks formatted since.
+  // `found` lists the disks as of process startup, so add those that were formatted since.
   const known = [...found, ...missingDisks(state.current.disks, found)];
   return unread.has(path) || known.some((disk) => disk.path === path);
 }

@@ -14,7 +14,6 @@ import type { ServerDisks } from './server-disks';
 import { nameAndZoneOf, refuseMissing, SECOND_CLUSTER, secondClusterHint } from './server-state';
 import type { ServerState } from './server-state';
 
-/** The contents of a server's directories at startup. */
 export interface FoundDirectories {
   /** The content of `server.json`; null without that file. */
   readonly state: ServerState | null;
@@ -59,7 +58,7 @@ export function planStartup(config: ServerConfig, found: FoundDirectories): Star
 function planInitialization(config: ServerConfig, found: FoundDirectories): StartupPlan {
   const { data } = config;
   const { state, isDeclaredLost, replica, disks } = found;
-  // A disk that cannot be read may be the only proof that there was a cluster.
+  // Refuse to initialize while a disk is unreadable: it may belong to an existing cluster.
   const [disk] = requireRead(disks);
   if (disk !== undefined && state === null && !isDeclaredLost) {
     const reason = `${data} has no server.json, but ${disk.path} is a disk of the server ${disk.nodeId}`;
@@ -73,8 +72,8 @@ function planInitialization(config: ServerConfig, found: FoundDirectories): Star
 }
 
 /**
- * Returns the `server.json` changes that make it match the metadata directory; either may be newer.
- * The cluster decides later whether it still wants that replica.
+ * Returns the changes that make `server.json` match the metadata replica on disk; either may be
+ * newer. The cluster decides later whether this server keeps the replica.
  *
  * @throws StoreError INVALID_ARGUMENT for a missing, unidentified or foreign replica
  */

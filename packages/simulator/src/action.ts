@@ -34,7 +34,7 @@ export interface Action<Target extends Deployment = Deployment> {
   readonly weight: number;
   /** The mutating admin operations that the action calls. */
   readonly operations?: readonly string[];
-  /** False leaves the action out of the seeds with this topology. */
+  /** Whether the action applies to this topology. If not, the run never schedules it. */
   fits?(topology: Topology): boolean;
   /**
    * Performs the action; a rejection fails the run. It must take all choices from `random` and the
@@ -54,7 +54,7 @@ export interface Participant<Target extends Deployment = Deployment> {
   recover?(run: Run<Target>): Promise<void>;
   /** Checks the final state, and then deletes what it has stored. */
   verify?(run: Run<Target>): Promise<void>;
-  /** Checks that nothing is left over. */
+  /** Checks that the data deleted by `verify` has left nothing behind. */
   audit?(run: Run<Target>): Promise<void>;
 }
 
@@ -63,6 +63,5 @@ export interface Step {
   /** When the step begins, relative to the end of the setup. */
   readonly atMs: number;
   readonly action: string;
-  /** Seeds the choices of the action. */
   readonly seed: number;
 }

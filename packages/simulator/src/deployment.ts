@@ -28,7 +28,6 @@ export interface Deployment {
   starvedMs?(): number;
 }
 
-/** One cluster of the deployment under test. */
 export interface Region {
   readonly name: string;
   readonly accessKey: string;
@@ -50,7 +49,6 @@ export interface CommandResult {
 
 /** A machine with `azimuth server`, under a supervisor that restarts it when it exits by itself. */
 export interface Server {
-  /** The server's `name` setting. */
   readonly name: string;
   readonly zone: string;
   readonly region: Region;

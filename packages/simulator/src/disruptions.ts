@@ -72,8 +72,8 @@ export class Disruptions {
   }
 
   /**
-   * True when these servers of one region may be disrupted now: none is already down, data loss
-   * stays within the redundancy, and a run limited to one zone at a time keeps that limit.
+   * True if these servers of one region may be disrupted now: none is already down, redundancy
+   * covers any data loss, and no second zone is hit in a run that allows only one at a time.
    */
   allows(effect: Effect, servers: readonly Server[]): boolean {
     const region = servers[0]?.region;

@@ -9,10 +9,10 @@ import type { Topology } from './deployment';
 export interface Plan {
   readonly seed: number;
   readonly topology: Topology;
-  /** True disrupts only one zone at a time, so that availability is checked throughout. */
+  /** If true, faults hit only one zone at a time, so the cluster must stay available throughout. */
   readonly staysWithinPromise: boolean;
   readonly canWaitHours: boolean;
-  /** When the faults end, since the end of the setup. */
+  /** Length of the fault injection phase, which begins when the setup ends. */
   readonly durationMs: number;
   readonly steps: readonly Step[];
 }
@@ -86,7 +86,7 @@ function topologyOf(random: Random): Topology {
     disksPerServer: pick(random, [1, 1, 2]),
     settings: {
       indexGroups: pick(random, [1, 1, 2, 3]),
-      // Lifecycle rules count in days, and no seed lasts that long.
+      // Shorten the lifecycle day, because no run lasts long enough for rules in real days to fire.
       ...(chance(random, 0.3) && { lifecycleDaySeconds: pick(random, [60, 120, 600]) }),
       ...Object.fromEntries(
         Object.entries(SMALL_SIZES)

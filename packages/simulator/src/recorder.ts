@@ -19,7 +19,6 @@ const LINES_MAX = 50_000;
 export class Recorder {
   readonly coverage = new Map<string, number>();
   readonly timeline: string[] = [];
-  /** Resolves at the first violation. */
   readonly violated: Promise<Violation>;
   #resolve: (violation: Violation) => void = () => undefined;
   #isViolated = false;
@@ -32,7 +31,6 @@ export class Recorder {
   }
 
   readonly note = (actor: string, text: string): void => {
-    // The timeline ends with the violation, and not with the teardown that follows it.
     if (this.#isViolated) return;
     const line = `${formatTime(this.#clock.monotonicMs())} ${actor.padEnd(18)} ${text}`;
     this.#hash.update(line);

@@ -11,7 +11,7 @@ export async function shrink<Item>(
 ): Promise<readonly Item[]> {
   let kept = items;
   for (let size = Math.ceil(items.length / 2); size >= 1; size = Math.floor(size / 2)) {
-    // From the end, because removing a late item leaves the run before it unchanged.
+    // Remove the last items first, because the simulation up to them then replays unchanged.
     for (let end = kept.length; end > 0 && hasBudget(); end -= size) {
       const candidate = [...kept.slice(0, Math.max(0, end - size)), ...kept.slice(end)];
       if (await stillFails(candidate)) kept = candidate;

@@ -70,7 +70,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const starts = new CrashLoopDetector(join(path, 'index.starts'), parts);
     onClose(() => starts.end());
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
-    // An I/O error is no reason to close the disk.
+    // On an I/O error, assume that the disk is still mounted, so that it stays open.
     const isPresent = () => isMounted(limitedDisk(plain, queue), diskId).catch(() => true);
     // Skip the checkpoint if the disk was unmounted: its path may lead to another disk now.
     onClose(async () => store.close(await isPresent()));
@@ -137,7 +137,7 @@ function startJobs(
   let isCounted = true;
   const maintain = async (): Promise<void> => {
     await store.maintain();
-    // A corrupt index may crash us, so reset the crash loop counter only once all of it was read.
+    // A corrupt index may crash the process. Reset the crash count only once it is fully read.
     if (isCounted && store.isAudited) void starts.resetWhenStable();
     isCounted &&= !store.isAudited;
   };

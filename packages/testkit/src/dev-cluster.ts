@@ -36,7 +36,6 @@ export interface DevClusterStart {
   readonly program?: string;
   /** The S3 port. Default: a free one. */
   readonly port?: number;
-  /** More arguments for `azimuth dev`. */
   readonly args?: readonly string[];
 }
 
@@ -88,7 +87,6 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
     accessKey,
     secretKey,
     gateways,
-    /** The processes that are alive now. */
     processes: () => read().processes,
     /** The nodes that are alive now, also those inside a server. */
     nodes: () => liveNodes(read()),

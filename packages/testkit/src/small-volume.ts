@@ -62,7 +62,7 @@ function fillWith(path: string, spareBytes: () => number): void {
           continue;
         }
       } catch {
-        // Another process has used the space in the meantime.
+        // The write failed because another process took the space. Retry with a smaller chunk.
       }
       sizeBytes = Math.floor(sizeBytes / 2);
     }

@@ -17,7 +17,6 @@ export class VirtualClock implements Clock {
   #nowMs = 0;
   #executed = 0;
 
-  /** Number of events that have run. */
   get executed(): number {
     return this.#executed;
   }

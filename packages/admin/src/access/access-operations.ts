@@ -66,7 +66,8 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
     const earlier = [...(before?.revocations ?? [])];
     // Revoking a suspended principal replaces its last revocation.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
-    // Revoking the root must record its configured key id, or reinstating it would revive that key.
+    // Refuse if the root user's access key id is unknown. The revocation must list that key, or it
+    // would work again once the root user is reinstated.
     if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
       throw invalidArgument(
         'these settings do not give the root credentials of a gateway',
@@ -87,9 +88,9 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
 }
 
 /**
- * Returns the metadata quota that pays for a revocation record. Calls on the S3 port have their
- * own, so a stolen key cannot fill the space reserved for the system. Unknown ids and OpenID
- * subjects can be invented freely, so they get a second quota and cannot crowd out real users.
+ * Returns the metadata quota to charge for a revocation record. Remote calls have a separate quota,
+ * so a stolen key cannot fill the system's reserve. Revocations of unknown ids and OpenID subjects,
+ * which anyone can invent, use another, so they cannot block the revocation of real users.
  */
 function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
   if (!isRemote) return undefined;
@@ -101,7 +102,7 @@ function adviseLocalCall(error: unknown): never {
   throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
-/** A principal's access key ids. Omits web identity keys: revoking their creator ends those. */
+/** A principal's access key ids, except web identity keys, which are revoked with their creator. */
 function ownKeyIdsOf(id: string, directory: Directory): string[] {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   const stored = identities
@@ -130,7 +131,7 @@ function derivedFrom(id: string, record: RevocationRecord, directory: Directory)
         holder: nameOf(holderIdOf(key, directory) ?? '', directory),
       })),
     derivedRoles: roles.filter(({ lineage = [] }) => isRevoked(lineage, revocations)).map(roleArn),
-    /** Keys and roles of the cluster whose creator is unknown: imported, or from release 1.0. */
+    /** Access keys and roles with no recorded creator: imported, or created by release 1.0. */
     untraced: [...keys.filter(({ createdMs }) => createdMs >= sinceMs), ...roles]
       .filter(({ lineage, isDeclared }) => lineage === undefined && !isDeclared)
       .map((each) => ('roleId' in each ? roleArn(each) : each.accessKeyId)),
@@ -145,7 +146,7 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
     if (before === null || !(before.isSuspended || input.undo))
       throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
     if (!input.undo) return { ...before, isSuspended: false };
-    // If an access key could undo past revocations, its thief could revive all revoked keys.
+    // Require the cluster secret here, or one stolen access key could revive all revoked keys.
     if (call.isRemote && (!before.isSuspended || sinceMs !== null))
       throw invalidArgument(
         'undoing a past revocation needs the cluster secret',

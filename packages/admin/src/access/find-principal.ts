@@ -59,8 +59,8 @@ export function nameOf(id: string, { identities }: Directory): string {
 }
 
 /**
- * The ids of all principals that have had this name, the current one last. Former ones count
- * because a thief can delete and recreate a user, so that a revocation hits the wrong id.
+ * The ids of all principals that have had this name, the current one last. Without the former ids,
+ * an attacker could evade a revocation by deleting and recreating the user.
  */
 function idsOf(text: string, directory: Directory): string[] {
   const { identities } = directory;
@@ -81,6 +81,6 @@ function currentIdOf(text: string, directory: Directory): string | null {
   if (key !== null) return holderIdOf(key, directory);
   if (UNIQUE_ID.test(text)) return text;
   const account = identities.list('account', '').find((each) => rootArn(each.accountId) === text);
-  // A caller chooses the name of its session, so the ARN of a session stands for the whole role.
+  // Resolve a session ARN to its role, because callers can choose any session name.
   return account?.accountId ?? principalIds(identities).idOf(text)?.split(':')[0] ?? null;
 }

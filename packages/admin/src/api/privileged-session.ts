@@ -38,7 +38,7 @@ export class PrivilegedSession implements AdminCaller {
   ): Promise<ResultOf<Name>> {
     const { signal } = this.#closed;
     const run = () => callOperation(this.#cluster, name, input, { ...options, signal });
-    // The audit trail omits successful reads, and this caller is never denied.
+    // Skip auditing a read: only denied reads are audited, and this session is never denied.
     if (OPERATIONS.get(name)?.isReadOnly !== false) return run();
     const call = this.#audited(name, input, run);
     this.#running.add(call);
@@ -47,7 +47,7 @@ export class PrivilegedSession implements AdminCaller {
 
   async close(): Promise<void> {
     this.#closed.abort(new StoreError('CANCELLED'));
-    // A cancelled change still needs the cluster for its audit event.
+    // Wait for the cancelled calls before disconnecting, so they can record their audit events.
     const ended = Promise.allSettled(this.#running);
     await withTimeout(ended, RESPONSE_TIMEOUT_MS, this.#cluster.clock).catch(() => null);
     await this.#cluster.close();

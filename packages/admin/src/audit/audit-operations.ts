@@ -55,7 +55,7 @@ export const AUDIT_OPERATIONS = {
         return report({ problem });
       };
       const names = indexGroupsOf(view.map());
-      // An anchor's index group may be gone, if a restore rolled back the split that created it.
+      // Report saved hashes of index groups that are gone, as after a restore that undid a split.
       for (const { group, length } of input.anchors) {
         if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
           await reportProblem(
@@ -80,7 +80,7 @@ export const AUDIT_OPERATIONS = {
       return { problems, anchors: [...anchors.values()] };
     },
   ),
-  /** Reports each decision as the JSON text that its hash covers. Default: of all buckets. */
+  /** Streams the Object Lock audit entries of one or all buckets, as the JSON that was hashed. */
   ListLockDecisions: reads({ bucket: text.optional() }, async (call: Call<string>, input) => {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
     const groups = indexGroupsOf(call.view.map());

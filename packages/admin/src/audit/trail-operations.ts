@@ -28,8 +28,8 @@ export const TRAIL_OPERATIONS = {
   SetAuditTrail: writes(TRAIL, async (call, input) => {
     const destination = await destinationOf(call, input);
     await trailDocuments(call).settings.update(TRAIL_NAME, (present) => ({
-      // Gateways echo this counter to prove that they write the trail. Starting at the wall time
-      // keeps their echoes for a removed trail from counting.
+      // Gateways echo `probe` to confirm that they write the audit trail. It starts at the wall
+      // time, so that an echo left over from an earlier trail cannot confirm this one.
       probe: Math.max(Math.floor(call.clock.wallMs()), (present?.probe ?? 0) + 1),
       trailId: JSON.stringify(destination),
       destination,
@@ -97,8 +97,8 @@ function chainsOf(call: Call): ReadonlyMap<string, ChainAnchor> {
 }
 
 /**
- * Asks the gateways to confirm that they write the trail. Returns a sentence for each one that has
- * stopped in the period. Null when the trail is off.
+ * Asks all gateways to confirm that they write the audit trail. Returns a message for each gateway
+ * that stopped writing between `sinceMs` and `untilMs`, or null if the trail is disabled.
  */
 async function probeTrail(call: Call, { sinceMs, untilMs = Infinity }: Fields<typeof PERIOD>) {
   const { clock, view, signal } = call;

@@ -25,7 +25,7 @@ export async function verifyTrailCopy(
   const { sinceMs = 0, untilMs = Infinity } = period;
   if (!files.existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
-  // List the chains before probing: the copy cannot contain files written meanwhile.
+  // Read the hash chain ends first: `ProbeAuditTrail` may add files that the local copy lacks.
   const chains = await admin.call('ListAuditTrailChains', {});
   const { events, problems } = await verifyTrail(
     readFiles(files, directory),

@@ -71,7 +71,7 @@ function withAllRules(bucket: BucketRecord): BucketRecord {
   return { ...bucket, configurations: { ...bucket.configurations, lifecycle } };
 }
 
-/** The actions on a version in their order, until it is deleted or hidden. */
+/** Yields a preview line for each lifecycle action on a version, in order, until it expires. */
 function* linesOf(
   { head, actions, waitsFromMs }: PlannedVersion,
   nowMs: number,

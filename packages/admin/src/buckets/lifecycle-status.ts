@@ -10,7 +10,6 @@ import {
 
 import type { ViewedCluster } from './bucket-records';
 
-/** The progress of applying a bucket's lifecycle rules. */
 export type LifecycleStatus = Awaited<ReturnType<typeof collectLifecycle>>[number];
 
 const MASS_EXPIRY_SHOWN_MS = 7 * DAY_MS;

@@ -101,7 +101,7 @@ async function listQuotas(call: Call) {
   return entries;
 }
 
-/** The limits of accounts, as the bucket `*`, and then those of buckets. */
+/** Lists the rate limits of accounts (shown with the bucket name `*`), then those of buckets. */
 async function listRateLimits(call: Call) {
   const { accounts } = await readAccounts(call);
   const entry = (owner: string, bucket: string, rates: RateLimit) => ({

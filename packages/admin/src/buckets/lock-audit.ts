@@ -16,7 +16,7 @@ const PAGE_ENTRIES = 250;
  * explains their deletion. Beyond this, it reads ahead in the trail to resolve them.
  */
 const UNEXPLAINED_MAX = 50_000;
-/** Cap on the characters of problem texts awaiting explanation, since object keys can be long. */
+/** Like `UNEXPLAINED_MAX`, but limits the total length of the messages, as keys can be long. */
 const UNEXPLAINED_LENGTH_MAX = 32 * 1024 * 1024;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
@@ -63,15 +63,15 @@ interface TrailCheck {
 }
 
 /**
- * Checks the lock trail of an index group in bounded memory, and returns its end. The hashes must
- * form a chain through the anchor. No decision may break a lock. Each version whose COMPLIANCE
- * retention still runs must exist with that retention.
+ * Verifies an index group's Object Lock audit log in bounded memory, and returns its length and
+ * hash. Its hash chain must match `check.anchor`, no logged decision may violate a lock, and every
+ * version still under COMPLIANCE retention must exist with that retention.
  */
 export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** Problem texts for versions missing despite a hold. A later entry may show its release. */
+  /** Problems about missing held versions, deferred because a later entry may release the hold. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
@@ -152,7 +152,7 @@ async function problemOf(
     versionId,
     withBody: false,
   });
-  // The retention may have ended during the query.
+  // Reread the clock: the retention may have expired during the query, allowing a deletion.
   const nowMs = Math.max(clock.wallMs(), decision.timeMs);
   if (endMs <= nowMs) return isOnHold && found === null ? HOLD_IS_GONE : null;
   const kept = found?.head.retention;

@@ -93,7 +93,7 @@ export function summarizeBucket(
   };
 }
 
-/** The failures that all cluster data survives, and so unsampled versions too. Null if unknown. */
+/** A lower bound for any bucket: the failures that all cluster data survives. Null if unknown. */
 function atLeast(responses: DurabilityInputs): LossStatement | null {
   const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(responses);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;

@@ -24,7 +24,7 @@ export type Explanation = Awaited<ReturnType<typeof explainVersion>>;
 export type BlobExplanation = Awaited<ReturnType<typeof explainBlob>>;
 type ExplainedCluster = Awaited<ReturnType<typeof explainedCluster>>;
 
-/** Reads what all explanations need, once. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
+/** Reads cluster state for `explainVersion`. @throws StoreError BUCKET_NOT_FOUND, UNAVAILABLE */
 export async function explainedCluster(call: Call, bucket: string) {
   const responses = await queryMetadataNodes(call);
   return { call, map: call.view.map(), record: await bucketNamed(call, bucket), ...responses };

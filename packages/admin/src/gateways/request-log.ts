@@ -30,7 +30,7 @@ export interface ActivitySlot {
   sentBytes: number;
   /** Histogram of the time to first byte: requests per latency class. */
   readonly latencies: number[];
-  /** The admission limits that rejected a request. Absent from gateways of release 1.0. */
+  /** The admission limits that rejected requests in this time slot. Release 1.0 omits this. */
   limitsReached?: readonly AdmissionLimit[];
 }
 
@@ -113,8 +113,8 @@ export class RequestLog {
   }
 
   /**
-   * Turns the trace on, and returns the matching requests from number `from` on. `skipped` counts
-   * those that the reader was too slow for. Null begins with the next request.
+   * Enables request tracing, and returns the matching requests from cursor `from` (null: from now).
+   * `skipped` counts the requests that were dropped because the caller polled too slowly.
    */
   readTrace(from: number | null, filter: TraceFilter) {
     this.#tracedUntilMs = this.#clock.monotonicMs() + TRACED_MS;

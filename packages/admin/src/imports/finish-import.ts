@@ -102,7 +102,7 @@ export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LI
   const { metadata, view } = call;
   const documents = new ImportDocuments(call);
   const { bucketId } = (await documents.buckets.read(bucket)) ?? {};
-  // A key list made from the source's drives also covers buckets that are not imported.
+  // Not an error: the operator's key list may include buckets that are not being imported.
   if (bucketId === undefined) return { missing: 0, isImported: false };
   const missing = await mapLimited(keys, KEYS_IN_PARALLEL, async (key) => {
     const address = { bucketId, key };
@@ -196,7 +196,7 @@ function requireRunning({ view, clock }: Reporting): void {
     throw refusal('the import is paused', 'see `azimuth jobs list`');
 }
 
-/** Imports the source's new buckets and user changes. */
+/** Imports the buckets and user changes that have appeared in the source store. */
 async function followSource(call: Reporting, record: SourceRecord, found: Findings) {
   requireRunning(call);
   const documents = new ImportDocuments(call);
@@ -209,7 +209,7 @@ async function followSource(call: Reporting, record: SourceRecord, found: Findin
   found.differences.push(...(identities?.differences ?? []));
 }
 
-/** Reports all differences and returns totals. With `isAll`, skipped buckets count too. */
+/** Reports how the import differs from its source. `isAll` includes the skipped buckets. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],
@@ -257,7 +257,7 @@ async function recordsOf(call: Reporting, names: readonly string[]): Promise<Nam
 
 /** The named buckets, or all being imported. @throws StoreError NOT_FOUND for any other name */
 async function chosenBuckets(call: Reporting, named: readonly string[]): Promise<string[]> {
-  // The view may lack a bucket that was opened a moment ago.
+  // Query the buckets, because the cached cluster view may lack one whose import just began.
   const all = (await listBuckets(call)).filter(isImporting).map(({ name }) => name);
   const known = new Set([...all, ...new ImportDocuments(call).buckets.all().keys()]);
   const unknown = named.find((name) => !known.has(name));

@@ -1,4 +1,4 @@
-/** Synchronizes users from a MinIO source, as long as that cannot undo an operator's change. */
+/** Synchronizes users from the MinIO being imported, unless that would undo local changes. */
 import { counted, invalidArgument } from '@azimuth/common';
 import {
   clusterRootPrincipal,
@@ -30,10 +30,10 @@ export interface FollowedIdentities {
 }
 
 /**
- * Makes the users of the root account those of the source. Null when the import has none.
+ * Copies the import source's users into the root account. Null if the import excludes users.
  *
- * @param mode `dry-run` says what `follow` would do. `overwrite` also undoes changes here, and
- *   follows a source that has lost its users.
+ * @param mode `follow` refuses if imported users were changed locally, or the source has lost most
+ *   of its users. `overwrite` copies anyway. `dry-run` only reports what `follow` would do.
  */
 export async function followIdentities(
   call: Call,
@@ -51,8 +51,8 @@ export async function followIdentities(
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
-  // This count detects a source that lost its identities. Service accounts come and go, so they
-  // count only if there are no users.
+  // Syncing stops if this count halves, because the source may have lost its identities. Service
+  // accounts come and go, so they are counted only if there are no users.
   const count = counts.users || counts.serviceAccounts;
   const { sources } = new ImportDocuments(call);
   const running = await sources.read(SOURCE);

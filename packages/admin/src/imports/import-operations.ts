@@ -6,7 +6,7 @@ import { planImport, START, startImport } from './start-import';
 import { STATED_SOURCE } from './stated-source';
 
 export const IMPORT_OPERATIONS = {
-  /** Dry run of an import. Classed as a write: read-only operators must not choose an endpoint. */
+  /** Dry run of an import. It needs write permission, since it contacts a caller-chosen URL. */
   PlanImport: writes(STATED_SOURCE, planImport),
   StartImport: writes(START, startImport),
   GetImportStatus: reads({}, importStatus),

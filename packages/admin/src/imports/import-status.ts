@@ -7,7 +7,7 @@ import type { Call } from '../operation';
 import { blindSpotsOf } from './stated-source';
 
 const SHOWN_PROBLEMS_MAX = 100;
-/** Maximum key records that one status call reads. Client writes can create millions. */
+/** Most per-key import records that one status call reads. There can be millions. */
 const READ_RECORDS_MAX = 10_000;
 const SHRUNK =
   'the source has lost many versions, so we remove none; if that is right, run `azimuth import verify --accept-deletions`';
@@ -77,7 +77,7 @@ export function disagreementsOf([name, record]: readonly [string, BucketImport])
   ];
 }
 
-/** Yields the problems of each key that the index has a record of. */
+/** Yields the recorded import problems of these buckets, one batch per object key. */
 export async function* problemsOf(
   call: Call,
   buckets: readonly (readonly [string, BucketImport])[],

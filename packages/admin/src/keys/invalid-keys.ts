@@ -1,4 +1,4 @@
-/** Forged records that release 1.0 let into the keyring. See docs/operations/encryption.md. */
+/** Handles invalid KMS key records, which release 1.0 accepted (docs/operations/encryption.md). */
 import { isValidKey, Keyring, lockEndOfKey } from '@azimuth/cluster-client';
 import type { KeyRecord } from '@azimuth/cluster-client';
 import { counted, getOrAdd, invalidArgument } from '@azimuth/common';
@@ -20,9 +20,9 @@ export function keyringFaults(call: Call): readonly string[] {
 }
 
 /**
- * Removes the invalid records that cannot have encrypted anything, or else those with these `ids`.
- * An id may also be that of an external key, because a forged one can look valid. The curator
- * removes the aliases later. `kept` has the ids of the invalid records that remain.
+ * Removes the KMS key records `ids`, or by default all invalid ones without key material. `ids` may
+ * name external keys, since a forged one can look valid. The curator removes the aliases later. The
+ * result's `kept` lists the invalid records that remain.
  *
  * @throws StoreError INVALID_ARGUMENT, before any change, for a key that is genuine or in use
  */
@@ -50,7 +50,7 @@ async function requireRemovable(call: Call, keyId: string, key: KeyRecord | null
   if (isValidKey(keyId, key) && key.externalKey === undefined)
     throw invalidArgument(`${keyId} is a valid key`, 'use `aws kms schedule-key-deletion`');
   if (!canEncrypt(key)) return;
-  // A forged record may claim another key's ARN. Ignore it, or the record would look in use.
+  // Ignore an ARN that names another key, or that key's versions would block this removal.
   const arn = typeof key.arn === 'string' && key.arn.endsWith(`:key/${keyId}`) ? key.arn : keyId;
   const isLocked = (await lockEndOfKey(call, arn)) > call.clock.wallMs();
   if (isLocked || (await keyImpact(call, { ...key, keyId, arn })).length > 0)

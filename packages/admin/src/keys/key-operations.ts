@@ -1,4 +1,4 @@
-/** The operator's side of the keyring. Clients use `aws kms`. */
+/** Admin operations on KMS keys and root keys. Tenants use the AWS KMS API instead. */
 import {
   isSignedKeyring,
   isValidKey,
@@ -24,7 +24,7 @@ import { pruneKeyring } from './invalid-keys';
 import { keyImpact } from './key-impact';
 import { rewrapSecrets } from './rewrap-secrets';
 
-/** The id of a key of any account, its ARN or an alias. */
+/** Input field that names a KMS key of any account, by id, ARN or alias. */
 const KEY = { key: text };
 /** Placeholder values listed for an invalid key record, whose own fields may have any type. */
 const INVALID_KEY = { accountId: '', state: 'Invalid', externalKey: undefined, description: '' };
@@ -69,7 +69,7 @@ export const KEY_OPERATIONS = {
       try {
         failed += (await convert(call, name, 'rewrap')).failed;
       } catch (error) {
-        // A tenant that deletes a bucket must not stop the rotation of the others.
+        // Skip a bucket that was deleted meanwhile.
         if (!hasCode(error, 'BUCKET_NOT_FOUND')) throw error;
       }
     }
@@ -126,7 +126,7 @@ export const KEY_OPERATIONS = {
       return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
-  /** Removes invalid key records. Local only, because it skips the deletion waiting period. */
+  /** Removes invalid KMS keys. Needs a local caller, as it skips the deletion waiting period. */
   PruneKeyring: {
     ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
     needsLocalCaller: true,

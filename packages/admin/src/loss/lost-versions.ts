@@ -6,7 +6,7 @@ import { listBuckets } from '../buckets/bucket-records';
 import type { Call } from '../operation';
 import type { BlobReference } from './loss-candidates';
 
-/** Maximum multipart versions to deduplicate. Further ones may be listed once per lost part. */
+/** Most multipart versions remembered as already reported. Others may appear once per lost part. */
 const DEDUPLICATED_MAX = 200_000;
 
 /** A version, or a part of an open upload, with at least one lost blob. */

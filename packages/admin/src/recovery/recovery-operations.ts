@@ -16,7 +16,7 @@ export const RECOVERY_OPERATIONS = {
     const blobs = await findLostBlobs(call, recovery);
     return { ...recovery, isDeletionHeld: isDeletionHeld(call.view), blobs };
   }),
-  /** Resumes deletions after a recovery. Shards whose metadata it lost then become orphans. */
+  /** Resumes shard deletion after a disaster recovery, including shards whose metadata was lost. */
   FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
     const source = await new ImportDocuments(call).sources.read(SOURCE);

@@ -103,7 +103,6 @@ export class ClusterRegion implements RegionAccess {
   }
 }
 
-/** The destinations of a bucket that are in the given region. */
 function destinationsIn(bucket: BucketRecord, region: string): ReadonlySet<string> {
   const targets = Object.entries(replicationTargetsOf(bucket));
   return new Set(targets.filter(([, target]) => target.region === region).map(([name]) => name));

@@ -215,7 +215,7 @@ function verdictIn(
   isOverCopy: boolean,
 ): Verdict {
   if (our.isDeleteMarker) {
-    // MinIO makes no delete marker for a key that it does not have. There is nothing to hide.
+    // A marker that hides no replicated version may be absent: MinIO adds none to a missing key.
     if (!isOverCopy && (isTopChecked || top === null)) return 'equal';
     if (!hasMarker) return 'missing';
     return isTopChecked || top?.isDeleteMarker === true ? 'equal' : 'different';
@@ -275,14 +275,14 @@ interface Indexed<Version> {
   readonly index: number;
 }
 
-/** Finds the pairs of versions of one key by their ids. */
+/** Matches a key's local versions with their copies in another region, by version id. */
 class Pairing {
   readonly #ours = new Map<string, Indexed<VersionHead>>();
   readonly #theirs = new Map<string, Indexed<RemoteVersion>>();
   #index = 0;
   #last = { our: -1, their: -1 };
 
-  /** Takes the next version of each side. Returns the pairs that are complete now. */
+  /** Adds the next local and remote version. Returns the pairs that are now ready to compare. */
   add(our: VersionHead | null, their: RemoteVersion | null): readonly Pair[] {
     const index = this.#index;
     this.#index += 1;
@@ -380,7 +380,7 @@ function differencesOf(
   const others = [...names].filter((name) => {
     if (NOT_COMPARED.has(name) || (isOwnedByBucket && ['owner', 'acl'].includes(name)))
       return false;
-    // L-20: each region has its own lifecycle rules.
+    // A lifecycle transition may make the classes differ: each region has its own rules (L-20).
     if (name === 'storageClass' && (our.transitionedMs ?? attributes.transitionedMs) !== undefined)
       return false;
     // O-25: a replica may have a longer retention than its source.

@@ -37,7 +37,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
     if (found === null) return unreachable(inferred ?? endpoint.label);
     return {
       name: found.name,
-      // The cached state is enough: a switch reads it only before its first change.
+      // The cached state is enough: a failover reads it only before it changes any region's mode.
       state: () => Promise.resolve(found.state),
       async setMode(mode) {
         await retrying(() => endpoint.call('SetRegionMode', { mode }), clock);
@@ -79,7 +79,7 @@ async function contact(endpoint: RegionEndpoint, clock: Clock) {
 async function retrying<Result>(
   call: () => Promise<Result>,
   clock: Clock,
-  // With PRECONDITION_FAILED, the server of this call has not seen our previous change yet.
+  // Retry PRECONDITION_FAILED too: it means that the server has not seen our last change yet.
   isTransient = ({ isRetryable, code }: StoreError) =>
     isRetryable || code === 'PRECONDITION_FAILED',
 ): Promise<Result> {

@@ -38,7 +38,7 @@ export interface RegionAccess {
 /** The state of a region that a failover or switchover has switched away from. */
 export interface FormerRegion {
   readonly name: string;
-  /** Unreplicated changes. Null if the region did not respond, and so was not fenced. */
+  /** Its unreplicated changes. Null if the region was unreachable, and may still accept writes. */
   readonly backlog: Backlog | null;
 }
 
@@ -107,14 +107,14 @@ export async function switchOver(
     if (state === null) throw unresponsive(region.name);
     if (state.mode === 'active') active.push(region);
   }
-  // Fence the target region: one that was lost still accepts writes when it returns.
+  // Make the target passive first: if it was down during a failover, it still accepts writes.
   if (active.length > 0) await target.setMode('passive');
   const { clock } = tools;
   const isCaughtUp = ({ versions, sinceMs }: Backlog): boolean =>
     versions === 0 || (sinceMs !== null && clock.wallMs() - sinceMs < CAUGHT_UP_MS);
   const isEmpty = ({ versions }: Backlog): boolean => versions === 0;
   await waitForCopies(others, { to, deadlineMs, isEnough: isCaughtUp }, tools);
-  // The target may be what has failed, so the rollback needs it only if it may have become active.
+  // A rollback fences the target only if we tried to activate it, since it may be unreachable.
   const toFence: RegionAccess[] = [];
   try {
     for (const region of others) await region.setMode('passive');
@@ -137,7 +137,7 @@ async function rollBack(toFence: readonly RegionAccess[], toActivate: readonly R
   }
 }
 
-/** The error of a switch that has fenced some regions, and could not activate one. */
+/** Adds to the error of an interrupted region switch that possibly no region accepts writes. */
 function interrupted(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const detail = {
@@ -148,7 +148,7 @@ function interrupted(error: unknown): unknown {
   return new StoreError(error.code, detail, error);
 }
 
-/** One region, and what it has not copied. */
+/** A region's state, and its replication backlog towards each other region. */
 export type RegionStatus = Awaited<ReturnType<typeof statusOf>>;
 
 export function describeRegions(regions: readonly RegionAccess[]): Promise<RegionStatus[]> {

@@ -74,7 +74,7 @@ export async function* listedVersions(remote: RemoteBucket): AsyncGenerator<List
   for await (const { entries } of versionPages(remote, '')) yield* entries;
 }
 
-/** Returns the lookups in a bucket of a plain S3 store. They throw as `listedVersions`. */
+/** Returns functions that inspect copies in a non-Azimuth bucket. Errors: see `listedVersions`. */
 export function plainStore(remote: RemoteBucket): PlainStore {
   return {
     async *versionsOf(key) {
@@ -124,10 +124,10 @@ async function hasLockOf(
     lockEndMs({ retention: head.retention }) > clock.wallMs() ? head.retention : undefined;
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
-  // A copy that was deleted meanwhile has no lock.
+  // Accept 404: if the remote version was deleted meanwhile, it counts as unlocked.
   const { headers } = await request(remote, { method: 'HEAD', path, query }, [404]);
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
-  // Some stores drop the milliseconds.
+  // Add 999 ms, because some stores truncate the retention date to seconds.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
   const isHeldThere = headers['x-amz-object-lock-legal-hold'] === 'ON';
   const eventHold = eventHoldIn(headers[EVENT_HOLD], (unit) => headers[EVENT_HOLD_PERIOD[unit]]);

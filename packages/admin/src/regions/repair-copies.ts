@@ -54,7 +54,7 @@ export class CopyRepair {
     return this.#requested;
   }
 
-  /** Records in the metadata that this destination's repair has begun (`isOpen`) or ended. */
+  /** Records that `verify --repair` has begun (`isOpen`) or ended for this destination. */
   async #record(isOpen: boolean): Promise<void> {
     const { metadata } = this.#cluster;
     const { name: bucket, bucketId } = this.#bucket;

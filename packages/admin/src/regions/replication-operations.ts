@@ -1,4 +1,3 @@
-/** Operations that inspect, verify and repair cross-region replication. */
 import { indexGroupsOf } from '@azimuth/cluster-client';
 import { invalidArgument } from '@azimuth/common';
 import { hasApplyVersion } from '@azimuth/records';
@@ -36,9 +35,8 @@ const FAULTS: readonly Verdict[] = [
   'unverified',
 ];
 
-/** The summary of a comparison with one replication destination. */
 export interface ComparisonTotals {
-  /** True when every copy is there. */
+  /** True when no replica is pending, failed, missing, different, outdated or unverified. */
   readonly isEqual: boolean;
   /** For a repair: the number of versions that it requeued for replication. */
   readonly requested: number | undefined;

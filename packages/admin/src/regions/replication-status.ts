@@ -55,7 +55,7 @@ async function reportOf(
     bucket: name,
     /** The backlog of each rule, including removed rules with unfinished copies. */
     rules: backlog.rules,
-    /** For each destination that waits for copies, the version that waits longest. */
+    /** The oldest version not yet replicated, for each destination that has a backlog. */
     oldest,
     /** Running curator scans that queue existing versions for replication. */
     scans,

@@ -59,7 +59,7 @@ export const WINDOW_OPERATIONS = {
       defaultWindow(call).update(DEFAULT_WINDOW, () => input.days || null),
     );
   }),
-  /** Cancels the pending shortening of one bucket's window. Default: of all windows. */
+  /** Cancels the pending shortening of a bucket's recovery window; with no bucket, of every one. */
   CancelRecoveryWindowChanges: writes(
     { ...BUCKET_OR_DELETED, bucket: text.optional() },
     async (call, { bucket, id }) => {
@@ -202,7 +202,7 @@ async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
     ...purged,
     /** True when S3 still shows versions or delete markers of the key. */
     hasVersions: (await metadata.queryIndex(group, 'GetVersion', query)) !== null,
-    /** Other deleted buckets with this name. They may keep the key too. */
+    /** Ids of other deleted buckets with this name, which may also retain versions of the key. */
     otherIds: others.map((each) => each.bucketId).filter((id) => id !== bucketId),
   };
 }

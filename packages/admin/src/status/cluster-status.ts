@@ -40,7 +40,6 @@ export interface ClusterResponses extends MetadataResponses {
   /** Corrupt shards still in use, by disk. For an absent disk, all its corrupt shards count. */
   readonly corruptShards: ReadonlyMap<DiskId, number>;
   readonly repairs: RepairSample | null;
-  /** Progress of the repair; null when it is unknown. */
   readonly repair: RepairRecord | null;
   /** Scrub progress of the disks whose nodes respond. */
   readonly scrubs: readonly DiskScrubProgress[];

@@ -7,16 +7,13 @@ import type { MetadataStatus } from '@azimuth/records';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** Maximum corrupt shards per disk to check for references. Beyond it, all count as in use. */
+/** Most corrupt shards per disk to look up in the metadata. With more, all are assumed live. */
 const FINDINGS_MAX = 1_000;
 
 /**
- * Counts the corrupt shards that are still referenced, by disk. We ignore a shard of a deleted
- * object, which waits for garbage collection, and a shard on a disk that is not its slot. Neither
- * protects any data.
- *
- * A disk has no entry when its heartbeat reports no corrupt shards, when its query failed, or when
- * some of its findings could not be resolved. An unresolved finding never counts as unreferenced.
+ * Counts the corrupt shards that still protect data, by disk. Shards of deleted objects and stray
+ * copies on the wrong disk are ignored. A disk has no entry if it reports no corrupt shards, if its
+ * query failed, or if we cannot tell for every corrupt shard whether an object refers to it.
  */
 export async function countCorruptShards(
   cluster: Pick<ClusterAccess, 'metadata' | 'storage'>,

@@ -156,8 +156,8 @@ const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
 /** The placement groups below normal protection, weakest first. */
 function degradedGroups(map: ClusterMap, kinds: readonly Kind[]) {
-  // A placement group opened with reduced redundancy during an outage is skipped once it is sealed,
-  // if its disks are fine: its blobs already count as re-striping backlog.
+  // Reduced redundancy counts only while a placement group takes writes. After that, its blobs are
+  // reported separately, as waiting to be rewritten at full redundancy.
   const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
     backfill !== null ||
     (isReduced && state === 'active') ||

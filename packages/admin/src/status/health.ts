@@ -45,7 +45,7 @@ export function healthOf(status: CheckedStatus): Health {
   const stops = stopsOf(status);
   const outages = outagesOf(status).filter(({ reason }) => reason !== stops[0]?.reason);
   const causes = [...stops, ...lossesOf(status), ...outages];
-  // Pending repairs are no problem of their own while an outage or a loss causes them.
+  // During an outage or loss, report only that cause, not the repairs that follow from it.
   const work = causes.length === 0 ? [...crowdedZoneOf(status), ...workOf(status)] : [];
   const problems = [...causes, ...faultsOf(status), ...work];
   const shown = problems.slice(0, PROBLEMS_MAX);
@@ -242,7 +242,7 @@ function workOf(status: CheckedStatus): Problem[] {
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    // With two zones, the default erasure profiles do not fit, so `limitOf` advises a third zone.
+    // With two zones, waiting cannot finish re-striping, so `limitOf` advises a third zone instead.
     ...when(
       backlog.restripeEntries > 0 && zones.length !== 2,
       `${blobs} to re-stripe after an outage`,

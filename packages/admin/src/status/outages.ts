@@ -23,9 +23,9 @@ export interface OutageStatus {
    * only the return of the node, or an operator, can end the outage.
    */
   readonly leftMs: number | null;
-  /** For a hold-down: the number of recent failures. Otherwise null. */
+  /** The number of recent failures if the node is kept out for flapping; otherwise null. */
   readonly downs: number | null;
-  /** Approximate amount of data on its disks; null when no node reports its usage. */
+  /** Approximate bytes stored in this zone or node; null when no node reports its usage. */
   readonly bytes: number | null;
 }
 
@@ -138,10 +138,7 @@ export function waitingShare(
   return total === 0 ? 0 : waiting / total;
 }
 
-/**
- * Counts the blobs that lack more shards than they have parity. Unlike other work that waits, they
- * stay unreadable when all disks are online. Null when the work is unknown. Pure.
- */
+/** Counts the queued blobs that lack more shards than they have parity; null if unknown. */
 export function blobsBeyondRepair(
   map: ClusterMap | null,
   entries: readonly OutboxEntry[] | undefined,

@@ -25,7 +25,7 @@ class CachedResult<Result> {
   get(clock: Clock, stamp: string, read: () => Promise<Result>, ttlMs: (result: Result) => number) {
     const { untilMs = 0 } = this.#known ?? {};
     const isCurrent = this.#known?.stamp === stamp && clock.monotonicMs() < untilMs;
-    // One read at a time, however often the stamp changes.
+    // While a read is in flight (`untilMs` is Infinity), share it even if `stamp` has changed.
     if (this.#known !== undefined && (isCurrent || untilMs === Infinity)) return this.#known.result;
     const known = { result: read(), stamp, untilMs: Infinity };
     known.result.then(
@@ -117,7 +117,7 @@ async function readState(call: Call) {
   };
 }
 
-/** How far the copies in other regions are behind. */
+/** Summarizes the replication lag of all buckets. */
 async function readLag({ metadata, view, clock }: Call) {
   const cluster = { metadata, indexGroups: indexGroupsOf(view.map()) };
   const hasRules = [...view.buckets()].some((bucket) => replicationOf(bucket) !== null);

@@ -1,7 +1,6 @@
 import { sumOf } from '@azimuth/common';
 import type { ClusterMap } from '@azimuth/placement';
 
-/** Scrub progress of one disk, as its storage node reports it. */
 export interface DiskScrubProgress {
   readonly diskId: string;
   /** Finished share of the scrub, from 0 to 1. `totalBytes` is the size of the whole scrub. */
@@ -9,7 +8,6 @@ export interface DiskScrubProgress {
   readonly totalBytes: number;
   /** Expected end of the scrub, or its actual end; by the clock of the node. */
   readonly expectedEndMs: number;
-  /** End of the last complete scrub; null before the first one. */
   readonly lastCompleteMs: number | null;
   readonly isLate: boolean;
   /** Corrupt shards that have not been repaired yet. */
@@ -40,7 +38,7 @@ export function summarizeScrub(map: ClusterMap, responses: readonly DiskScrubPro
       disksUnknown: disks.length - byDisk.length,
       share: totalBytes === 0 ? 1 : doneBytes / totalBytes,
       totalBytes,
-      /** The latest expected end of all disks; null when none is known. */
+      /** When the slowest disk is expected to finish its scrub; null if no disk has reported. */
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
       /** The oldest end of a complete scrub; null until every disk has finished one. */

@@ -92,8 +92,8 @@ export function planLayouts(request: PlanRequest) {
 }
 
 /**
- * Durability forecasts for single-zone objects; empty when the machines cannot store them. Each
- * single-zone erasure profile derives from multi-zone `profiles`, which `beside` lists.
+ * Durability forecasts for the single-zone profiles that derive from the multi-zone `profiles` and
+ * fit the machines. In each result, `beside` names the multi-zone profiles that it derives from.
  */
 function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }: PlanRequest) {
   const found = new Map<string, { readonly profile: Profile; readonly beside: string[] }>();

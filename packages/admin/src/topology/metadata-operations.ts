@@ -100,7 +100,7 @@ async function changeNodes(
   while (clock.monotonicMs() <= deadlineMs) {
     await clock.sleep(POLL_MS);
     const nodes = rootLeaderOf(await metadata.status(IN_TIME))?.metadataNodes ?? [];
-    // Check the names too: a newly elected leader may still report the members from before.
+    // A new leader may still report the old members, so check that our change is in its list.
     const has = (name: string): boolean => nodes.some(({ nodeId }) => nodeId === name);
     const isSeen = nodes.length > 0 && add.every(({ nodeId }) => has(nodeId)) && !remove.some(has);
     if (isSeen && !nodes.some(isChanging)) return { isDone: true };

@@ -32,7 +32,7 @@ const PLAN = {
   repairBytesPerSecond: z.number().positive().optional(),
   /** Time to measure the speed of running repairs; 0 does not measure. */
   measureSeconds: z.int().nonnegative().default(0),
-  /** The admin ports of the curators to measure. It needs the cluster secret. */
+  /** Admin URLs of the curators whose repair speed is measured. Requires the cluster secret. */
   curatorUrls: z.array(text).optional(),
 };
 

@@ -1,4 +1,3 @@
-/** Operations that show and change the cluster's erasure profile. */
 import { isDeepStrictEqual } from 'node:util';
 
 import { measureUsage } from '@azimuth/cluster-client';

@@ -23,7 +23,6 @@ export async function measureRepairSpeed(
   const elapsedSeconds = (clock.monotonicMs() - startedMs) / 1_000;
   let bytes = 0;
   for (const [url, now] of after) {
-    // Skip a curator that has restarted, because its counter began again at zero.
     const then = before.get(url);
     if (then !== undefined && now > then) bytes += now - then;
   }

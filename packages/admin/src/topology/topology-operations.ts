@@ -1,4 +1,3 @@
-/** Operations that change which disks, nodes and zones store data. */
 import { isDeepStrictEqual } from 'node:util';
 
 import { invalidArgument, NODE_CONFIG_SHAPE } from '@azimuth/common';

@@ -79,7 +79,6 @@ export class CheckedStore {
     return content;
   }
 
-  /** Returns the decoded MessagePack of a record; null when there is none. */
   getRecord(key: Buffer): unknown {
     const content = this.get(key);
     return content === null ? null : decodeRecord(content);
@@ -163,7 +162,7 @@ export class CheckedStore {
     }
   }
 
-  /** `KeyValueStore.nextOldBodies`, verified and filtered. @throws StoreError STATE_CORRUPT */
+  /** Reads the next oldest inline bodies, and verifies them. @throws StoreError STATE_CORRUPT */
   nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
     const pairs = this.#store.nextOldBodies?.(query);
     const all = pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const);

@@ -21,7 +21,7 @@ import {
 } from './value-files';
 import type { FoundValue, LargeValue, ValueFile, ValueReference } from './value-files';
 
-/** The key kinds of bodies and parts, the records that may hold object data. */
+/** Key prefixes of body and part records, the two kinds that may hold inline object data. */
 const BODY_KIND = 'd'.charCodeAt(0);
 const PART_KIND = 'p'.charCodeAt(0);
 const VALUE_BYTES_MIN = 512;
@@ -129,7 +129,7 @@ export class SeparatedStore implements KeyValueStore {
         batch.push(operation);
         continue;
       }
-      // Look up the old value only if one may exist. Most bodies have a new key.
+      // `#forget` costs a read, so call it only for operations that may remove an existing value.
       if (value === null || key[0] === PART_KIND || operation.isReplacement === true)
         this.#forget(key);
       if (value === null) batch.push({ key, value });
@@ -184,7 +184,7 @@ export class SeparatedStore implements KeyValueStore {
     for (const file of this.#files.all()) await this.#files.remove(file);
   }
 
-  /** Runs the garbage collection step of a write up to `RECLAIM_STEPS` times. */
+  /** Garbage-collects value files for up to `RECLAIM_STEPS` steps. Returns true when finished. */
   async reclaim(): Promise<boolean> {
     this.#files.sealIf((file) => isMostlyGarbage(file));
     for (let step = 0; step < RECLAIM_STEPS; step += 1) {
@@ -242,7 +242,7 @@ export class SeparatedStore implements KeyValueStore {
     } finally {
       await reader.close();
     }
-    // The process crashed before the store referred to these files, so their records may be torn.
+    // Treat files that the store does not list as empty: a crash left them, possibly torn.
     for (const file of unknown) file.endOffset = FILE_HEADER_BYTES;
   }
 

@@ -44,7 +44,7 @@ export class StateScan {
     return this.#recent;
   }
 
-  /** True if two consecutive log entries' times are in different scan periods (C1). */
+  /** True if a scan period boundary lies between the times of two consecutive log entries (C1). */
   isDue(beforeMs: number, afterMs: number): boolean {
     const { periodMs } = this.#options;
     return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);

@@ -30,7 +30,7 @@ export interface FoundValue extends LargeValue {
 export interface ValueFile {
   readonly number: number;
   readonly file: LogFile;
-  /** Offset after the last record. The store never refers to anything behind it. */
+  /** Offset of the end of the last record. The store refers to no bytes beyond this offset. */
   endOffset: number;
   /** Bytes of records that the store refers to. */
   liveBytes: number;
@@ -83,7 +83,7 @@ export class ValueFiles {
     return file === this.#active;
   }
 
-  /** Reserves a file number that the store knows, even if the file is gone. */
+  /** Keeps new value files from reusing `number`, which the store may still refer to. */
   reserveNumber(number: number): void {
     this.#lastNumber = Math.max(this.#lastNumber, number);
   }

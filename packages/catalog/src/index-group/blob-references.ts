@@ -137,7 +137,7 @@ export class BlobReferences {
       if (pair === undefined) break;
       const { blobId } = decodeBlobReference(pair[1]).blob;
       slot = indexSlotOfBlob(blobId);
-      // Blobs sort by index slot, then time, so a seek can land on a later slot's old blobs.
+      // The seek may have landed in a later index slot, before `fromMs`. Seek again in that slot.
       if (createdMsOfBlob(blobId) < fromMs) continue;
       firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));
       slot += 1;

@@ -39,8 +39,8 @@ export interface BucketUsage {
   /** Count and size of the removed versions that the recovery window retains. */
   readonly kept: Amount;
   /**
-   * The most by which any version's ordering timestamp exceeds its creation time (O2). It tells a
-   * point-in-time read how many of a key's newest versions it can skip.
+   * The largest amount by which a version's sort timestamp is ahead of its creation time (O2). A
+   * point-in-time read can skip versions that sort more than this after the requested time.
    */
   readonly leadMs: number;
   /** Point-in-time reads before this time may miss versions, whose removal left no record. */
@@ -136,7 +136,7 @@ export class BucketUsageStore {
     return usage;
   }
 
-  /** Recomputes counts that predate the last split from the index slots that this group owns. */
+  /** If `usage` predates the last split, recomputes it for the keys this index group still owns. */
   #divided(bucketId: string, usage: BucketUsage): BucketUsage {
     const { split, isChild } = this.#slots;
     if (usage.split === split) return usage;
@@ -151,7 +151,7 @@ export class BucketUsageStore {
       .map((slot) => this.#share(shareKey('N', bucketId, slot)))
       .reduce(addShares, NO_SHARE);
     const meter = usage.meter && {
-      // Daily usage and reservations belong to no index slot, so the parent group keeps them.
+      // Daily usage and reservations cannot be split by key, so the parent index group keeps them.
       ...(isChild ? newMeter(false) : usage.meter),
       bytes,
       revision: usage.meter.revision + 1,
@@ -165,7 +165,7 @@ export class BucketUsageStore {
     this.#write(bucketId, this.read(bucketId));
   }
 
-  /** Deletes the usage share of an index slot that has moved to another index group. */
+  /** Deletes a bucket's usage counters for an index slot that moved to another index group. */
   dropShare(key: Buffer): void {
     const [versions, , , keptVersions] = this.#share(key);
     this.#counters.versions -= versions + keptVersions;
@@ -191,7 +191,10 @@ export class BucketUsageStore {
     if (this.read(bucketId).fenceMark > 0) throw new StoreError('BUCKET_FENCED');
   }
 
-  /** Blocks writes for bucket deletion attempt `mark`, or lifts a block from attempts up to it. */
+  /**
+   * Blocks or unblocks writes to a bucket that is being deleted. `mark` numbers the deletion
+   * attempts, so that an earlier attempt cannot lift the block of a later one.
+   */
   setFence(args: IndexCommands['FenceBucket']['args']): BucketUsage {
     const { bucketId, isFenced, mark } = args;
     const usage = this.read(bucketId);
@@ -222,7 +225,7 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Read the totals first: after a split they are summed from per-slot counts, changed below.
+    // Read the totals before changing the index slot's counts: after a split, `read` sums those.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = addShares(this.#share(ofSlot), [
@@ -244,7 +247,7 @@ export class BucketUsageStore {
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
-      // Cap at now: no rewind can go back before this time, so a future one would block them all.
+      // A bucket cannot be rewound to before `forgottenMs`, so never let it lie in the future.
       forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
       payer: usage.payer,

@@ -35,7 +35,7 @@ const EMPTY_LOG = { first: 0, next: 0, units: 0, consumers: new Map<string, numb
 export interface EventLogLimits {
   /** Maximum number of events in one bucket's log. */
   readonly perBucket: number;
-  /** Maximum total size of all logs, in units of `UNIT_BYTES`. */
+  /** Maximum total size of an index group's event logs, in units of `UNIT_BYTES`. */
   readonly perGroup: number;
 }
 
@@ -68,16 +68,13 @@ interface BucketLog {
 /**
  * The changes to the versions of a bucket, in order, for all registered consumers.
  *
- * E1 An event is written in the apply that changes the version. A bucket without consumers has no
- *    log and costs nothing.
+ * E1 An event is written atomically with its change. A bucket without consumers has no log.
  * E2 Positions have no gaps. An event is removed once every consumer has passed it.
- * E3 The events of a bucket are limited in number, and those of an account in size, so that a
- *    consumer that has stopped cannot fill the volume. When an account has used up its share of the
- *    group, each of its logs that grows loses its oldest events.
- *    A consumer whose position is before `first` has missed events and must compare the whole
- *    bucket.
- * E4 The positions that consumers see jump at each recovery. So a position from the lost history
- *    passes over no event of the new one. The records keep their positions.
+ * E3 Events are limited in number per bucket and in size per account, so that a stopped consumer
+ *    cannot fill the volume. At a limit, a growing log drops its oldest events. A consumer whose
+ *    position is before `first` has missed events and must rescan the whole bucket.
+ * E4 Each disaster recovery adds an offset to the positions that consumers see, but not to stored
+ *    ones. So a position saved before the recovery cannot skip events written after it.
  */
 export class EventLog {
   readonly #records: CheckedStore;
@@ -96,7 +93,7 @@ export class EventLog {
     this.#quota = new FairShareQuota(limits.perGroup);
   }
 
-  /** Added to the positions that consumers see, so that disaster recovery reuses none (E4). */
+  /** Offset of event positions. Each disaster recovery raises it, so no position is reused (E4). */
   get #jump(): number {
     return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }

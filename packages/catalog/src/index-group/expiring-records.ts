@@ -9,13 +9,13 @@ import { pastPrefix, plainKey } from './record-keys';
 /** Evictions per record that an account adds over its quota. Above one, so the excess shrinks. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-/** Maximum evictions per `trim`: enough of the smallest records to offset one of the largest. */
+/** Maximum records that one `trim` deletes. This many small ones make space for the largest. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
 /** The owner of an expiry queue: an account, or the payer of a size quota. */
 export type Holder = string | Payer;
 
-/** One account's or quota's expiry queue: its position range, and when its head expires. */
+/** An expiry queue: its head and tail positions, and when its oldest record expires. */
 type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
 /** For a queue under a size quota: the paying account and the bytes charged. */
 type Charge = readonly [account: string, bytes: number];
@@ -23,16 +23,15 @@ type Charge = readonly [account: string, bytes: number];
 interface ExpiryRules {
   /** The key prefix of this kind of queue. See `record-keys.ts`. */
   readonly letter: 'c' | 'g' | 'r' | 'u';
-  /** Maximum number of records, over all accounts. */
   readonly recordsMax: number;
   readonly lifeMs: number;
-  /** Called before a record is deleted. A split or a command may have deleted it already. */
+  /** Called before a record is evicted, even if something else has already deleted it. */
   readonly onForget?: (key: Buffer) => void;
 }
 
 /**
- * FIFO expiry for records that outlive deleted objects, using point reads only. A record is evicted
- * after `lifeMs`, when newer ones fill its account's fair share, or by `trim`.
+ * Expires records such as tombstones in FIFO order, without range reads. A record is evicted after
+ * `lifeMs`, when its account exceeds its fair share of `recordsMax`, or by `trim`.
  */
 export class ExpiringRecords {
   readonly #records: CheckedStore;
@@ -81,7 +80,7 @@ export class ExpiringRecords {
     return this.#queues.get(nameOf(payer))?.[3]?.[1] ?? 0;
   }
 
-  /** Deletes a bounded number of the oldest records under a size quota, down to `bytesMax`. */
+  /** Deletes `payer`'s oldest records until they fit `bytesMax`. The work per call is bounded. */
   trim(payer: Payer, bytesMax: number): void {
     for (let n = 0; n < TRIMMED_PER_ENTRY_MAX && this.sizeBytes(payer) > bytesMax; n += 1)
       this.#forgetOldest(nameOf(payer));

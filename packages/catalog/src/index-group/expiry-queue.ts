@@ -4,7 +4,7 @@ import type { Counters } from '../counters';
 import type { CheckedStore } from '../engine/checked-store';
 import { sequenceKey } from './record-keys';
 
-/** One entry adds at most one record to the queue and removes at most this many. */
+/** Maximum records evicted per Raft log entry. An entry adds at most one, so this keeps up. */
 const EVICTIONS_PER_ENTRY_MAX = 4;
 
 /**
@@ -14,7 +14,7 @@ const EVICTIONS_PER_ENTRY_MAX = 4;
 export class ExpiryQueue {
   readonly #records: CheckedStore;
   readonly #counters: Counters;
-  /** Expiry time of the record at the head, once it has been read. */
+  /** The cached expiry time of the queue's oldest record. */
   #headExpiry: { readonly sequence: number; readonly expiresMs: number } | null = null;
 
   constructor(records: CheckedStore, counters: Counters) {
@@ -34,9 +34,8 @@ export class ExpiryQueue {
   }
 
   /**
-   * Deletes a bounded number of the records that have expired at `nowMs`.
-   *
-   * @param latestMs a later expiry is from a clock that was ahead, and would block the queue
+   * Deletes a bounded number of the records that have expired at `nowMs`. Also deletes records that
+   * expire after `latestMs`: a fast clock wrote them, and they would block the queue.
    */
   evict(nowMs: number, latestMs: number): void {
     const isLive = (expiresMs: number): boolean => expiresMs >= nowMs && expiresMs <= latestMs;

@@ -57,7 +57,7 @@ export class FrozenScans {
   close(scanId: string): null {
     const scan = this.#scans.get(scanId);
     this.#scans.delete(scanId);
-    // The store may have been closed first.
+    // Ignore errors: closing the range fails if its store is already closed.
     scan?.tail.then(() => scan.range.close()).catch(() => undefined);
     return null;
   }

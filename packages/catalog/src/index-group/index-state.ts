@@ -129,7 +129,8 @@ export class IndexState {
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
     const { identity, origin } = this.#assignPosition(at, versioning, draft, context);
-    // A deleted version can be copied here again while its old body still occupies the default id.
+    // A body's id defaults to its version's sequence number. That id may be taken if the version
+    // was deleted and is now replicated or imported again.
     const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
@@ -188,8 +189,8 @@ export class IndexState {
   }
 
   /**
-   * True if `head` is absent, or a delete marker that never covered an object. Always false once
-   * the bucket has replicated or imported versions, which can arrive late and sort below it.
+   * True if `head` is absent, or is a delete marker that never hid an older object version. Always
+   * false in a bucket with replicated or imported versions, where an older one can still arrive.
    */
   #hidesNothing(at: KeyAddress, head: VersionHead | undefined): boolean {
     if (head !== undefined && head.hidesNothing !== true) return false;
@@ -284,7 +285,7 @@ export class IndexState {
     };
     this.deletedReplicas.add(at, deletion, context.nowMs, context.budget);
     if (removed === null) return null;
-    // O2: order later writes after this version, which other regions may still have.
+    // Later writes must sort after the deleted version, which other regions may still have (O2).
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
     this.changes.add(at.bucketId, 'versionDeletes', context);
     this.events.append('deleted', at, removed, context);
@@ -336,7 +337,7 @@ export class IndexState {
     if (isKept && this.#hidesNothing(at, head)) return;
     if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
-    // A body that outlives its version is keyed by its sequence, which must not be reused.
+    // The body may remain, stored under this sequence. Note the deletion so no version reuses it.
     if (isKept || head.bodyId !== undefined)
       this.usage.noteDeletion(at.bucketId, timeOfSequence(head.sequence));
   }
@@ -356,7 +357,7 @@ export class IndexState {
   }
 
   #noteKeyChange(at: KeyAddress): void {
-    // Most buckets have no open uploads, and their writes save a read.
+    // Check the bucket's open upload count first, which saves most writes a store read.
     if (this.usage.read(at.bucketId).uploads > 0) this.uploads.noteKeyChange(at);
   }
 }
@@ -366,7 +367,7 @@ export function isCopy({ replica, imported }: Origin): boolean {
   return (replica ?? imported) !== undefined;
 }
 
-/** Returns a new version's attributes. A copy shows its source's ETag if ours differs from it. */
+/** Returns a new version's attributes. Replicated and imported versions keep the source's ETag. */
 function storedAttributes(draft: VersionDraft): VersionAttributes & Partial<VersionHead> {
   const { etag, foreignEtag = etag } = draft;
   if (!isCopy(draft) && draft.foreignEtag === undefined) return attributesOf(draft);

@@ -63,8 +63,8 @@ export class LockTrail {
   }
 
   /**
-   * Records a decision that allows a command. Call it after all other checks of the command.
-   *
+   * Enforces an Object Lock decision, and adds it to the audit trail if it allows the command. Call
+   * it after all other checks of the command.
    * @throws LockRefusal for a decision that refuses the command
    */
   enforce(
@@ -146,7 +146,10 @@ export class LockTrail {
   }
 }
 
-/** Keeps one of a legal hold's per-region counters: all 32 make an audit entry 30 times larger. */
+/**
+ * Shrinks a lock for the audit log. A legal hold has up to 32 per-region counters, of which this
+ * keeps one, preferring one that shows the hold as on.
+ */
 function recorded({ retention, legalHold }: VersionLock): VersionLock {
   const counters = Object.entries(legalHold ?? {}).sort(([, a], [, b]) => (b % 2) - (a % 2));
   return { retention, legalHold: legalHold && Object.fromEntries(counters.slice(0, 1)) };

@@ -9,8 +9,8 @@ const OVERHEAD_BYTES = 200;
 export type Payer = Omit<MetadataBudget, 'bytes'>;
 
 /**
- * Returns the charge for a record, in bytes. Its key counts twice, because a body or a queue entry
- * repeats it. Replicated counters hold sums of these charges, so the formula must not change.
+ * Returns the bytes that a record counts against a size quota. The key counts twice, because a body
+ * record or queue entry repeats it. Replicas store sums of the results: never change the formula.
  */
 export function chargeOf(key: Buffer, attributes: Partial<VersionAttributes> = {}): number {
   const { headers, userMetadata, tags, acl, encryption, legalHold, replica } = attributes;
@@ -18,7 +18,7 @@ export function chargeOf(key: Buffer, attributes: Partial<VersionAttributes> = {
   return OVERHEAD_BYTES + 2 * key.length + sumOf(chosen.map(textBytesOf));
 }
 
-/** Sums a value's string bytes. Null counts as absent, so storing does not change the size. */
+/** Sums the bytes of all strings and field names in a value. Null fields count as absent. */
 function textBytesOf(value: unknown): number {
   if (typeof value === 'string') return Buffer.byteLength(value);
   if (typeof value !== 'object' || value === null) return 0;

@@ -11,7 +11,7 @@ export interface Meter {
   readonly bytes: number;
   /** Increases each time `bytes` is recounted. 0 while it omits data from before metering began. */
   readonly revision: number;
-  /** Net bytes added on each day of the last week that had a change. */
+  /** Net bytes added per day over the last week. Days without changes are omitted. */
   readonly days: readonly (readonly [day: number, bytes: number])[];
   readonly reservations: readonly (Amount & { readonly id: string; readonly untilMs: number })[];
 }

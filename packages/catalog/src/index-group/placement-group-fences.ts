@@ -15,7 +15,7 @@ export class PlacementGroupFences {
     this.#records = records;
   }
 
-  /** Raises the map version that commits need. It never drops, so a replay cannot undo this. */
+  /** Raises, but never lowers, the cluster map version that commits to a placement group need. */
   set({ pgId, mapVersion }: IndexCommands['FenceGroup']['args']): void {
     if (mapVersion <= this.#fenceOf(pgId)) return;
     this.#records.putRecord(keyOf(pgId), mapVersion);

@@ -137,12 +137,12 @@ export function listFieldsOf(content: Buffer): Buffer {
   return content.subarray(2, 2 + content.readUInt16BE(0));
 }
 
-/** Returns both MessagePack arrays of a stored version, without the length prefix. */
+/** Returns a stored version's encoded fields, both those for listings and the rest. */
 export function allFieldsOf(content: Buffer): Buffer {
   return content.subarray(2);
 }
 
-/** Tests `olderSequence` without decoding the version. It follows the id and the sequence. */
+/** True if `olderSequence` is set. Finds it by skipping the encoded id and sequence before it. */
 export function hasOlderVersion(content: Buffer): boolean {
   let at = 2 + content.readUInt16BE(0) + 1;
   at += content[at] === TEXT_8 ? 2 + content.readUInt8(at + 1) : 1 + (content.readUInt8(at) & 0x1f);
@@ -271,7 +271,6 @@ export function decodeBlobReference(content: Buffer): BlobReference {
   return { blob: blobOfFields(blob), owner, ...(isLost && { isLost }) };
 }
 
-/** The content of an outbox entry, without id and kind. */
 export type OutboxRecord = Omit<OutboxEntry, 'id' | 'kind'>;
 
 export function encodeOutboxRecord(record: OutboxRecord): Buffer {

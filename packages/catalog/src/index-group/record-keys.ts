@@ -181,8 +181,8 @@ export function plainKey(
 }
 
 /**
- * Returns the record key of a bucket's counts for one index slot, which let a split divide the
- * totals. Index slots that no split can separate share one record.
+ * Returns the record key of a bucket's counts for one index slot. An index group split uses them to
+ * divide the bucket's totals. Index slots that always stay in one group share a record.
  */
 export function shareKey(kind: 'h' | 'N', bucketId: string, slot: number): Buffer {
   return plainKey(kind, Buffer.concat([bucketBytes(bucketId), Buffer.of(slot % INDEX_GROUPS_MAX)]));

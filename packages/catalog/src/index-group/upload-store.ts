@@ -12,12 +12,12 @@ import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same response to a retry (M-6). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
-/** Maximum number of upload tombstones, over all buckets under a size quota. */
+/** Most records of ended uploads that are kept, in total, for buckets that have a size quota. */
 const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
 
-/** Counts a key's changes during open uploads, so that even a write since deleted is noticed. */
+/** Counts a key's changes during multipart uploads, so a conditional completion detects them. */
 type KeyActivity = readonly [openUploads: number, changes: number];
 
 /** An upload that has ended. `result` is null for an aborted upload. */
@@ -32,7 +32,7 @@ export class UploadStore {
   readonly #usage: BucketUsageStore;
   /** Expires the tombstones of completed and aborted uploads. */
   readonly expiry: ExpiryQueue;
-  /** Expires upload tombstones in buckets under a size quota, instead of `expiry`. */
+  /** Expires the tombstones of uploads in buckets with a size quota. Other buckets use `expiry`. */
   readonly budgetedExpiry: ExpiringRecords;
 
   constructor(records: CheckedStore, counters: Counters, usage: BucketUsageStore) {
@@ -105,7 +105,7 @@ export class UploadStore {
     return numbers;
   }
 
-  /** Removes the upload, and keeps its result for a day. Returns the parts that it had. */
+  /** Removes a completed or aborted upload and returns its parts. Keeps `result` for a day. */
   end(
     at: KeyAddress,
     upload: UploadRecord,

@@ -131,7 +131,7 @@ export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowD
   return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });
 }
 
-/** Inherits a deleted namesake's recovery window, so that recreating a bucket cannot shed it. */
+/** Returns the longest recovery window of the owner's deleted buckets with this name. */
 function inheritedWindow(
   state: RootState,
   { name, owner }: Pick<BucketRecord, 'name' | 'owner'>,

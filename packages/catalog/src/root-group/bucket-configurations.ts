@@ -2,7 +2,7 @@ import { StoreError, sumOf } from '@azimuth/common';
 import type { Claim } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 
-/** Maximum configurations per bucket. Four kinds can each occur a thousand times. */
+/** Maximum configurations per bucket. S3 allows 1,000 each of four kinds, such as inventory. */
 const CONFIGURATIONS_MAX = 4_000;
 const CONFIGURATIONS_BYTES_MAX = 4 * 1024 * 1024;
 const DOCUMENT_BYTES_MAX = 256 * 1024;
@@ -37,7 +37,7 @@ export function changeConfiguration(
 }
 
 /**
- * Checks the limits of one bucket. Only what its owner has set counts towards the sums.
+ * Checks the number and size of a bucket's configurations. The totals count only its owner's.
  *
  * @throws StoreError INVALID_ARGUMENT with `detail.limit`
  */

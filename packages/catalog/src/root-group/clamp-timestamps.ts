@@ -20,7 +20,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  // Leave `deletedMs`: if the new time is wrong, clamping would end the recovery window early.
+  // Do not clamp `deletedMs`: if `nowMs` is wrong, the bucket's recovery window would end early.
   clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
@@ -32,7 +32,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   }
   clamp('check', 'doneMs');
   for (const [name, check] of state.entries('check')) {
-    // A check resumes at a blob creation time. One in the future would skip blobs written now.
+    // Move a placement group check's future-dated cursor back, or it would skip new blobs.
     const fromMs = Math.max(0, nowMs - ORPHAN_AGE_MIN_MS);
     if (isAhead(check.fromMs))
       state.put('check', name, { ...check, fromMs, revision: check.revision + 1 });

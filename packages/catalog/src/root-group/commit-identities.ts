@@ -63,7 +63,7 @@ export function reencryptSecrets(
     if (entry === null || !('sealedSecretKey' in entry.record)) continue;
     if (entry.record.sealedSecretKey !== from) continue;
     state.put(kind, name, { ...entry, record: { ...entry.record, sealedSecretKey: to } });
-    // Bump the revision, so that a concurrent update cannot write the old ciphertext back.
+    // Bump the revision, so that a concurrent compare-and-swap cannot undo this re-encryption.
     for (const account of accountsOf(entry)) state.put('revision', account, index);
     state.counters.identityRevision = index;
   }

@@ -14,7 +14,7 @@ import type { RootRecords, RootState } from './root-state';
 
 type Deleted = RootRecords['deleted'];
 
-/** The kinds of configuration that can be large, and that no stored version depends on. */
+/** The configurations that may be dropped from a deleted bucket to free its owner's quota. */
 const DISPOSABLE: ReadonlySet<string> = new Set([
   'acl',
   'analytics',
@@ -33,8 +33,8 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Checks that a bucket may be created or changed. If its account is full, deleted buckets give way,
- * oldest first: the empty ones are forgotten, and then the others lose their configurations.
+ * Checks the quota for creating or changing a bucket. If needed, frees quota from the account's
+ * deleted buckets, oldest first: it drops the empty ones, then the configurations of the rest.
  *
  * @throws StoreError as `RootQuotas.require`, before any change
  */
@@ -72,7 +72,10 @@ function candidates(state: RootState, owner: string): readonly Deleted[] {
     );
 }
 
-/** True if a deleted bucket has no data, and no recovery window to pass on if recreated (D1). */
+/**
+ * True if a deleted bucket's record can be dropped: it has no data, and no recovery window that a
+ * new bucket of the same name would inherit (D1).
+ */
 function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
   return isEmpty === true && windowDays === undefined;
 }
@@ -89,6 +92,6 @@ function stripped(bucket: Deleted): Deleted {
 function denyAll(name: string): string {
   const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];
-  // A configuration is stored as JSON, and the value of this one is the text of the policy.
+  // Encode twice: configurations are stored as JSON, and a policy's value is itself a JSON text.
   return JSON.stringify(JSON.stringify({ Version: '2012-10-17', Statement }));
 }

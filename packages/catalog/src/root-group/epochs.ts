@@ -3,7 +3,7 @@ import type { Command, Epoch } from '@azimuth/records';
 
 const ID_LENGTH = 16;
 
-/** Updates the root group's term history for an entry. Returns the same array if unchanged. */
+/** Returns the root log's list of recent terms after applying an entry; `epochs` if unchanged. */
 export function epochsAfter(
   epochs: readonly Epoch[],
   { term, index }: Pick<Epoch, 'term' | 'index'>,

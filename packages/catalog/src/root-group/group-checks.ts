@@ -91,12 +91,12 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
   };
 }
 
-/** Revokes an operator's consent to data loss once a lost disk returns, to protect new blobs. */
+/** Clears `acceptedLoss` when a lost disk returns, so the operator's consent covers no new data. */
 function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => boolean): void {
   for (const group of [...state.all('group')]) {
     if (group.acceptedLoss?.some(isReadable) !== true) continue;
     state.put('group', String(group.pgId), withoutField(group, 'acceptedLoss'));
-    // The verification finds the lost blobs that are readable again.
+    // Verify the placement group, since blobs marked as lost may be readable again.
     verifyGroup(state, group.pgId);
   }
 }

@@ -119,7 +119,7 @@ function isRetarget(
 
 /** Stores a placement group, and clears its disks' `drainedMs`, since they hold shards again. */
 function putGroup(state: RootState, group: PlacementGroup): void {
-  // `isConverted` says that all blobs were moved out, but an active placement group gets new ones.
+  // An active placement group gets new blobs, so clear the flag that says all were moved out.
   const record = group.state === 'active' ? withoutField(group, 'isConverted') : group;
   state.put('group', String(group.pgId), record);
   const { slots, backfill } = group;

@@ -30,7 +30,7 @@ export function recoverRoot(
     const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
     state.put('node', each.nodeId, { ...each, ...down });
   }
-  // Rewrite the settings to send watchers a full map: theirs may have changes that are now lost.
+  // Touch the settings, which sends every watcher a full map. Theirs may contain lost changes.
   state.put('settings', '', state.map().settings);
 
   restartScans(state);
@@ -40,7 +40,7 @@ export function recoverRoot(
   state.put('document', DELETION_HOLD, [DELETION_HOLD, 'true', SYSTEM]);
 }
 
-/** Merges into a recovery report the loss of an earlier recovery that was never finished. */
+/** If the previous disaster recovery was never finished, adds its data loss to the new report. */
 function withUnfinished(state: RootState, recovery: Recovery): Recovery {
   const text = state.get('document', LAST_RECOVERY)?.[1];
   if (text === undefined || state.get('document', DELETION_HOLD) === null) return recovery;

@@ -100,7 +100,7 @@ function listDeletedBuckets(
     );
 }
 
-/** Returns the recovery window in ms of each bucket, live or deleted; null while it is rewound. */
+/** Returns each live or deleted bucket's recovery window in ms; null while a rewind of it runs. */
 function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,
@@ -214,7 +214,6 @@ function delta(
   };
 }
 
-/** Returns kind and name of an identity from the name of its record. */
 function identityOf(recordName: string): ClusterMapDelta['removedIdentities'][number] {
   const slash = recordName.indexOf('/');
   return {

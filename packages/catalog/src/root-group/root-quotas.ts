@@ -23,7 +23,7 @@ type Limit = keyof typeof CAPACITIES;
 /** The holder of the records that belong to no account. */
 export const SYSTEM = '';
 
-/** The quota that a record takes. Buckets name their account by its canonical id. */
+/** The quota usage of one record. For a bucket, `account` is the owner's canonical id. */
 export interface Charge {
   readonly account: string;
   readonly amounts: readonly (readonly [Limit, number])[];
@@ -42,7 +42,7 @@ export function bucketCharge({ owner, configurations }: BucketRecord): Charge {
   };
 }
 
-/** Returns what `charge` takes beyond `credit`. Amounts can be negative. */
+/** Returns the quota usage `charge` minus `credit`. Amounts can be negative. */
 export function netCharge(charge: Charge, credit: Charge | null): Charge {
   if (credit === null) return charge;
   const amounts = charge.amounts.map(
@@ -81,7 +81,7 @@ export class RootQuotas {
   require(before: readonly Charge[], after: readonly Charge[], claim: Claim): void {
     for (const account of new Set(after.map((charge) => charge.account))) {
       for (const limit of Object.keys(CAPACITIES) as Limit[]) {
-        // A record that changes owner is not growth, so credit `before` regardless of account.
+        // Sum over all accounts, so that a record that changes owner does not count as growth.
         const growth = sumOf(after, limit) - sumOf(before, limit);
         if (!this.#quota(limit).fits(account, growth, claim))
           throw new StoreError('INVALID_ARGUMENT', { limit, isShared: true });

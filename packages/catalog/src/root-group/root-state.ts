@@ -49,7 +49,7 @@ export interface RootRecords {
   readonly intent: Intent;
   /** An IAM record, keyed by `kind/name`. */
   readonly identity: IdentityEntry;
-  /** By account: the log index of the last change to its identities. */
+  /** The log index of the last change to an account's IAM records, keyed by account id. */
   readonly revision: number;
   readonly scan: BucketScan;
   readonly document: DocumentRecord;
@@ -114,14 +114,14 @@ export class RootState {
   /** The `CommandContext.index` of the entry being applied. It versions changes for watchers. */
   entryIndex = 0;
   /**
-   * Log index of the last `MarkHistory` entry that this process applied. Such entries make a
-   * rollback of index groups visible in the root log. Not part of the replicated state.
+   * Log index of the last `MarkHistory` entry that this process applied. That no-op follows object
+   * writes, because rollback detection compares only root logs. Not part of the replicated state.
    */
   markIndex = 0;
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;
   readonly #mirror = Object.fromEntries(KINDS.map((kind) => [kind, new Map()])) as Mirror;
-  /** Kinds whose records in memory are not sorted by name yet. */
+  /** Record kinds whose in-memory records are not sorted by name yet. */
   readonly #unordered = new Set<RootKind>(KINDS);
   readonly #runningScans = new Set<BucketScan>();
   readonly #openChecks = new Set<GroupCheck>();
@@ -174,7 +174,7 @@ export class RootState {
     return this.#part('bucket', byId).get(bucketId) ?? null;
   }
 
-  /** The scans that have not finished, oldest progress first. */
+  /** The unfinished bucket scans, least recently checkpointed first. */
   runningScans(): BucketScan[] {
     return [...this.#runningScans].sort((a, b) => a.revision - b.revision);
   }

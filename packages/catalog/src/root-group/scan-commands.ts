@@ -24,7 +24,7 @@ export function beginScan(
   const running = state.get('scan', name);
   if (running?.finishedMs === null) {
     if (!REPLICATION_SCANS.some((each) => each === purpose)) return running;
-    // Run the scan again after this pass. A new revision would make this pass's checkpoints fail.
+    // Queue a rerun rather than restart: a new revision would fail the running scan's checkpoints.
     const repeated = { ...running, isRepeated: true };
     state.put('scan', name, repeated);
     return repeated;
@@ -86,8 +86,8 @@ export function removeScans(state: RootState, bucketId: string): void {
 }
 
 /**
- * Restarts all running bucket scans after disaster recovery, since the index groups may have lost
- * their effects. A rewind keeps its start time, by which it recognizes its own changes.
+ * Restarts all running bucket scans after disaster recovery, which may have undone their work. A
+ * bucket rewind keeps its start time, because that time tags the changes it has already made.
  */
 export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {

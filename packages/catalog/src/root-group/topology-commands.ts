@@ -15,10 +15,8 @@ import { refused } from '../command-context';
 import { withoutField } from '../without-field';
 import type { RootHandlers, RootState } from './root-state';
 
-/** Clusters have few zones. More than this can only be a mistake. */
 const ZONES_MAX = 64;
 
-/** The commands for storage nodes, disks and zones. */
 export const TOPOLOGY_COMMANDS = {
   /** Registers a storage node at its startup, with the disks that it has now. */
   RegisterNode(state, args, { nowMs }) {

@@ -14,7 +14,7 @@ export const WINDOW_COMMANDS = {
   RequestRecoveryWindow(state, { scope, days }, { nowMs }) {
     const windowMs = currentMs(state, scope);
     if (windowMs === null) throw new StoreError('BUCKET_NOT_FOUND', { bucketId: scope });
-    // A bucket that switches to the default window must wait if that default is about to shrink.
+    // A bucket that adopts the default recovery window is judged by the default's pending length.
     const inherited = scope === DEFAULT_WINDOW ? 0 : pendingOf(state, DEFAULT_WINDOW)?.days;
     if (windowMsIn(state, { windowDays: days ?? inherited ?? undefined }) >= windowMs) {
       setWindow(state, scope, days);
@@ -23,7 +23,7 @@ export const WINDOW_COMMANDS = {
     const earlier = pendingOf(state, scope);
     const pending = earlier?.days === days ? earlier : { days, requestedMs: nowMs };
     const record = [pendingName(scope), JSON.stringify(pending), SYSTEM] as const;
-    // Use tenant priority, so that a stolen key cannot fill the quota reserved for revoking it.
+    // Keep these requests out of the system's reserve quota, which revoking a stolen key needs.
     if (earlier === null) state.quotas.require([], [documentCharge(record)], 'share');
     state.put('document', pendingName(scope), record);
     return { dueMs: pending.requestedMs + windowMs };

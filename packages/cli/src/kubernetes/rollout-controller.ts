@@ -17,7 +17,7 @@ const ROLLING_ZONE = 'azimuth/rolling-zone';
 
 /** The cluster operations that the rollout controller uses. All are idempotent. */
 export interface StoreControl {
-  /** Reads the cluster's state. An unreachable cluster is reported in `gap`. */
+  /** Reads the cluster's state. If it is unreachable, the result's `gap` field says so. */
   state(): Promise<StoreState>;
   /** Starts the maintenance of a zone, and moves the Raft leaders out of it. */
   vacate(zone: string): Promise<void>;

@@ -87,7 +87,7 @@ function unhealthyZones({ zones, store }: RolloutState): readonly string[] {
   return [...new Set([...unready, ...store.hurtZones])];
 }
 
-/** The safe pod evictions: all in the vacated `openZone`, and `maxUnavailable` elsewhere. */
+/** Returns which pods may be evicted: all in the drained `openZone`, `maxUnavailable` elsewhere. */
 export function allowedDisruption(state: RolloutState): {
   readonly openZone: string | null;
   readonly maxUnavailable: number;

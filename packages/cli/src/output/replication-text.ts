@@ -77,7 +77,7 @@ function detailsOf({ bucket, rules, oldest, scans, unrepaired }: ReplicationRepo
   ];
 }
 
-/** Renders a version that is not equal in the other region, or the totals of a destination. */
+/** Renders a step of `replication verify`: one mismatched version, or a destination's totals. */
 export function renderComparison(bucket: string, step: StepOf<'VerifyCopies'>): string[] {
   if ('verdict' in step) {
     const { verdict, key, versionId, differences } = step;

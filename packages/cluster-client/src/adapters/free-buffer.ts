@@ -11,7 +11,7 @@ closedPort.close();
  * warm memory. Waiting for the garbage collector means cold pages, which double the cost.
  */
 export function freeBuffer({ buffer, length }: Buffer): void {
-  // Node 20 lacks ArrayBuffer.transfer. A message to a closed port detaches the memory too.
+  // Free the memory by transferring it to a closed port, as Node 20 lacks ArrayBuffer.transfer.
   if (length >= FREED_BYTES_MIN && length === buffer.byteLength)
     closedPort.postMessage(null, [buffer as ArrayBuffer]);
 }

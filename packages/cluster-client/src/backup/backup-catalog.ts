@@ -21,16 +21,15 @@ export interface BackupSettings {
   readonly everyMinutes: number;
   /** The age at which a backup on the storage disks is removed, unless it is the newest. */
   readonly keepMinutes: number;
-  /** The share of the capacity that the shards of deleted objects may take for backups. */
+  /** Maximum percentage of the capacity for deleted shards that backups still reference. */
   readonly deletedPercentMax: number;
 }
 
-/** One backup in the backup catalog. */
 export interface BackupEntry {
   readonly id: string;
   /** The backup has every change before this time. Advances while the cluster is unchanged. */
   readonly asOfMs: number;
-  /** `asOfMs` on a clock that skips jumps and downtime. Absent in release 1.0: use `asOfMs`. */
+  /** `asOfMs` in cluster uptime, which ignores clock jumps. If absent (1.0), use `asOfMs`. */
   readonly elapsedMs?: number;
   /** True once the clock has stepped back past `asOfMs`, so that the backup's age is unknown. */
   readonly isDateSuspect?: boolean;
@@ -66,7 +65,7 @@ export interface Catalog {
   /** Number of backups that operators have requested. `served` counts those attempted. */
   readonly requested: number;
   readonly served: number;
-  /** The number of times that a backup was due. */
+  /** Number of backup attempts so far. It selects which stored chunks are verified next. */
   readonly rounds: number;
   /** True when stored chunks may be corrupt, so the next backup verifies all that it reuses. */
   readonly isSuspect: boolean;

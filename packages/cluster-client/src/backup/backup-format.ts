@@ -1,4 +1,4 @@
-/** Backup format version; see "Backups" in docs/on-disk-format.md. */
+/** The format of metadata backups; see "Backups" in docs/on-disk-format.md. */
 import { createHmac, hkdfSync } from 'node:crypto';
 
 import {

@@ -42,7 +42,7 @@ interface Copy {
  * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
  */
 export class BackupWriter {
-  /** The metadata node that served the last backup. Only its files match the stored chunks. */
+  /** The metadata node that the last backup read. Reusing it lets this backup reuse chunks. */
   previousNodeId: string | null = null;
   writtenBytes = 0;
   /** The errors of the stores that have dropped out of this backup. */

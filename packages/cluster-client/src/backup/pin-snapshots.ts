@@ -16,10 +16,9 @@ import { retried } from './stores/backup-store';
 const ROUNDS_MAX = 5;
 const TIMEOUT_MS = 20_000;
 const RELEASE_TIMEOUT_MS = 1_000;
-/** Renewal interval of snapshot pins, which would expire while other nodes are being read. */
+/** How often a backup renews the pins that keep its Raft snapshots from being deleted. */
 const RENEW_MS = 60_000;
 
-/** The dependencies for taking a backup. */
 export interface BackupContext extends Throttling {
   readonly metadata: Pick<
     MetadataAdministration,
@@ -59,16 +58,16 @@ export async function stateHashOf(context: BackupContext): Promise<string> {
 }
 
 /**
- * Runs `work` on a pinned snapshot of each Raft group from one voter of `root`, preferably
- * `preferredId`. Groups that it lacks come from its zone, so that the next backup finds the same
- * files. Falls back to the next voter when a node cannot pin a snapshot or has a corrupt file.
+ * Pins a snapshot of each Raft group and runs `work` on them. They come from one voter of `root`,
+ * preferably `preferredId`, or from its zone for groups that it does not host, so that successive
+ * backups share files. If pinning fails or a file is corrupt, the next voter is tried.
  *
- * S1 Each snapshot has all that was acknowledged before the call.
- * S2 `root` comes last. So it has each bucket, key and placement group that a version references,
- *    unless that was removed in between.
- * S3 If `root` changed in between, we start over. After a few rounds S2 must suffice, or a tenant
- *    that keeps changing a bucket would prevent all backups.
- * S4 No index group has split before the last snapshot. The backup would lack the child.
+ * S1 Each snapshot has every write that was acknowledged before the call.
+ * S2 `root` is pinned last. So it has each bucket, key and placement group that a version
+ *    references, unless that was removed in between.
+ * S3 If `root` changed in between, we start over, but only a few times. Otherwise a tenant that
+ *    keeps changing a bucket would prevent all backups.
+ * S4 No index group has split during the pinning, or the backup would lack the new group.
  *
  * @throws StoreError the error of the last node that was tried
  */
@@ -157,7 +156,7 @@ async function pinSnapshots(
           ...((await request({ action: 'lend', group, indexMin })) as PinnedSnapshot),
         });
       }
-      // This query fails for an index group that has split meanwhile (S4).
+      // Query each index group again, only to throw if one has split since it was pinned (S4).
       for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
         return { groups, sourceCount: pinningNodes.size, read, release };

@@ -6,7 +6,6 @@ import { BackupKey, backupsAmong, chunksOf, decodeManifest } from './backup-form
 import type { BackupManifest, BackupName } from './backup-format';
 import type { BackupStore } from './stores/backup-store';
 
-/** The throttle and the abort signal of a long-running backup task. */
 export interface Throttling {
   readonly throttle: Throttle;
   readonly signal: AbortSignal;

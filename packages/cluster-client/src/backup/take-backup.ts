@@ -21,7 +21,7 @@ import { stateHashOf, withSnapshots } from './pin-snapshots';
 import type { BackupContext } from './pin-snapshots';
 import type { BackupStore } from './stores/backup-store';
 
-/** Most external backups in the catalog. The rest is reserved for those on storage disks. */
+/** Most external backups that the catalog lists, leaving space for backups on storage disks. */
 const EXTERNAL_BACKUPS_MAX = 90;
 
 export interface BackupRequest {
@@ -88,7 +88,7 @@ export async function takeBackup(
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-        // Redate the backup (T1): after a failover to another node, snapshots may be hours newer.
+        // The retry takes new snapshots on another node, maybe hours later, so redate the backup.
         [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
         await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;

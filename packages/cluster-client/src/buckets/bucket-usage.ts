@@ -92,7 +92,7 @@ async function recountIn(
     throw new StoreError('UNAVAILABLE', { reason: 'the meter has not started yet' });
   const correction = { bucketId, revision: meter.revision, bytes: counted.bytes - meter.bytes };
   await metadata.index(group, 'CorrectMeter', correction, options).catch((error: unknown) => {
-    // A concurrent recount has already corrected the meter.
+    // Ignore a conflict: a concurrent recount has already corrected the bucket's usage counter.
     if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
   });
   return { counted, metered: meter };

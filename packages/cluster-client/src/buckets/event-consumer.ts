@@ -9,7 +9,6 @@ type IndexClient = Pick<MetadataClient, 'index' | 'queryIndex'>;
 type CursorKey = Readonly<Record<'group' | 'bucketId' | 'consumer', string>>;
 
 interface EventSource {
-  /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
   readonly name: string;
@@ -102,7 +101,7 @@ export class EventConsumer {
     return new EventCursor(this.#metadata, { group, bucketId, consumer }, position, log.next);
   }
 
-  /** Returns the number of handled events, or null when the log has removed the next event. */
+  /** Returns the number of events handled, or null if the log was trimmed past our position. */
   async #catchUpIn(
     group: string,
     handler: EventHandler,
@@ -121,7 +120,7 @@ export class EventConsumer {
     return cursor.position - start;
   }
 
-  /** Runs the handler's full resynchronization, then advances the consumer past lost events. */
+  /** Recovers from dropped events: the handler rescans everything, then the cursors skip ahead. */
   async #closeGaps(
     groups: readonly string[],
     handler: EventHandler,
@@ -129,7 +128,8 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // `advance(0)` moves nothing, but returns a log end whose changes all later listings show.
+    // Get each log's end (`advance(0)` only reads it) first: `compareAll` covers events up to
+    // there.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -167,9 +167,9 @@ export class EventCursor {
   }
 
   /**
-   * Returns the next events, at most {@link BATCH_EVENTS}; none at the end of the log. `isGap` is
-   * true when the log has removed events before these, which this consumer has not read. Pass over
-   * the events that have `isMoved`.
+   * Returns up to {@link BATCH_EVENTS} events; none at the end of the log. `isGap` is true if the
+   * log has dropped unread events before them. Callers must skip events with `isMoved`: another
+   * index group now owns their keys, and its log has them too.
    */
   async read(options: CallOptions = {}) {
     const { group, bucketId } = this.#key;

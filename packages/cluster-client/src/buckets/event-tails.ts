@@ -37,14 +37,13 @@ interface TailCursor {
 }
 
 /**
- * Follows the changes to buckets from now on, for listeners that may vanish at any moment.
+ * Streams bucket events to listeners, which may disconnect at any moment without cleaning up.
  *
- * T1 A listener stores no position. All listeners of a bucket, in all gateways, register the same
- *    consumer, which has the present period in its name, and remove those before the last period.
- *    So the log keeps one or two periods, however many listeners there are, and however slow.
- * T2 A listener gets each event once, in the order of its key, or it gets an error.
- * T3 Nobody knows who is the last listener. The curator removes a consumer that it finds twice.
- * T4 One query to each index group tells all listeners of a process what is new.
+ * T1 Listeners persist no position. All listeners of a bucket share one event consumer per
+ *    `PERIOD_MS`, and remove all but the last two. So the log retains at most two periods.
+ * T2 A listener gets each event once, in order per key, or it gets an error.
+ * T3 The curator removes a consumer as abandoned if two of its sweeps in a row find it.
+ * T4 All listeners of a process share one poll of each index group.
  */
 export class EventTails {
   readonly #parts: TailParts;
@@ -79,7 +78,10 @@ export class EventTails {
     }
   }
 
-  /** Joins the next shared poll. It starts later, so it sees the caller's registrations. */
+  /**
+   * Waits for the next poll of the event logs, which all listeners share. That poll starts after
+   * this call, so it sees the consumers that the caller has registered.
+   */
   #poll(): Promise<Logs> {
     const { metadata, view, clock } = this.#parts;
     return (this.#nextLogs ??= clock.sleep(POLL_MS).then(() => {
@@ -128,7 +130,7 @@ class BucketTail {
     });
   }
 
-  /** Starts each split-off index group at our position in its parent, whose log it inherits. */
+  /** Gives each index group created by a split a copy of its parent's event log cursor. */
   followSplits(groupCount: number): void {
     for (const split of splitsBetween(this.#cursors.size, groupCount)) {
       const { parent, child } = groupsOfSplit(split);
@@ -140,7 +142,7 @@ class BucketTail {
   async *read(group: string, log?: EventLogSummary): AsyncGenerator<readonly VersionEvent[]> {
     const cursor = required(this.#cursors.get(parseIndexGroup(group).group), 'log cursor');
     const consumers = log === undefined ? [] : consumersOf(log);
-    // If no consumer survived since the last poll, the log may be a new one with new positions.
+    // If all earlier consumers are gone, the log may have been recreated, invalidating our cursor.
     const isSameLog = consumers.some((name) => cursor.consumers.includes(name));
     if (log === undefined || !isSameLog || log.first > cursor.position) throw eventsLost();
     cursor.consumers = consumers;
@@ -165,12 +167,12 @@ class BucketTail {
 
   async #removeExpired(group: string, { consumers }: TailCursor): Promise<void> {
     const oldestKept = this.#consumerOf(-1);
-    // Keep expired consumers until a newer one exists: a log without consumers is deleted.
+    // Do not remove expired consumers if they are the only ones: that would delete the event log.
     if (consumers.every((name) => name < oldestKept)) return;
     for (const name of consumers) if (name < oldestKept) await this.#set(group, name, false);
   }
 
-  /** Returns the shared consumer name for a rotation period. Names sort by time. */
+  /** Names the event log consumer that all listeners share in a time period. Names sort by time. */
   #consumerOf(periodsFromNow: number): string {
     const period = Math.floor(this.#parts.clock.wallMs() / PERIOD_MS) + periodsFromNow;
     return LISTENER_CONSUMER + String(period).padStart(10, '0');

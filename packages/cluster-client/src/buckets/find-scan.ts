@@ -14,7 +14,7 @@ export async function findScans<Purpose extends ScanPurpose>(
     const query = { bucketIds: bucketIds.slice(from, from + SCANS_PER_QUERY_MAX), purpose };
     scans.push(...(await metadata.queryRoot('GetBucketScans', query, options)));
   }
-  // The root group stores only results that fit their purpose.
+  // The cast is safe: a scan's result is validated against its purpose before it is stored.
   return scans as (BucketScan<Purpose> | null)[];
 }
 

@@ -1,9 +1,9 @@
-/** Prefix of the reason for which a future-dated replica fails; see docs/operations/clocks.md. */
+/** Reports versions that replication rejected as future-dated; see docs/operations/clocks.md. */
 import type { DocumentKind, RuleBacklog } from '@azimuth/records';
 
 const REASON_PREFIX = 'DstNeedsHorizon:';
 
-/** The replica horizon (latest accepted timestamp) that a destination bucket needs. */
+/** The future date up to which a destination bucket must accept replica timestamps. */
 interface NeededHorizon {
   readonly destination: string;
   /** YYYY-MM-DD, in UTC. */
@@ -11,19 +11,19 @@ interface NeededHorizon {
 }
 
 /**
- * The document in which the curator lists, for `azimuth status`, the replication destinations that
- * reject future-dated versions, and the date up to which each would have to accept them.
+ * The document that lists the replication destinations that reject future-dated versions, each with
+ * the latest date rejected. The curator writes it for `azimuth status`.
  */
 export const NEEDED_HORIZONS: DocumentKind<
   readonly (NeededHorizon & { readonly bucket: string })[]
 > = 'needed-horizons';
 
-/** Returns the failure reason of a replica dated later than its destination bucket accepts. */
+/** Builds the failure reason for a version that its destination rejects as future-dated. */
 export function horizonReason(timeMs: number): string {
   return REASON_PREFIX + new Date(timeMs).toISOString().slice(0, 10);
 }
 
-/** Returns the date up to which each destination must accept its future-dated replicas. */
+/** Returns the latest date of the versions that each destination rejected as future-dated. */
 export function neededHorizons(rules: readonly RuleBacklog[]): readonly NeededHorizon[] {
   const days = new Map<string, string>();
   for (const { destination, failed } of rules) {

@@ -9,7 +9,7 @@ const PARALLEL_MAX = 8;
 
 /** The copies of a bucket that have not arrived in other regions, over all index groups. */
 export interface ReplicationBacklog extends CopyBacklog {
-  /** Destinations with a pending copy of unknown age, because it has no event yet. */
+  /** Destinations with a pending copy whose age is unknown, as it is not in the event log yet. */
   readonly undated: readonly string[];
   /** The scans that queue existing versions for replication, running or finished. */
   readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
@@ -61,10 +61,8 @@ export async function readReplicationBacklog(
 }
 
 /**
- * Returns the recovery point of a destination: every change that was acknowledged before this time
- * has arrived there. Null when the backlog proves no such time. Pure.
- *
- * @param readMs the time before the backlog was read.
+ * Returns the recovery point of a destination: every change acknowledged before this time has
+ * arrived there. Null if unknown. `readMs` must be taken before the backlog is read. Pure.
  */
 export function recoveryPointOf(
   { rules, oldest, undated, scans, repair }: ReplicationBacklog,
@@ -80,7 +78,7 @@ export function recoveryPointOf(
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;
-  // A scan queues old versions under new events, so a change may be older than `sinceMs`.
+  // A bucket scan queues old versions with new timestamps, so after one the true lag is unknown.
   const isScanned = scans.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
   return isScanned ? null : Math.min(sinceMs, readMs);
 }

@@ -30,7 +30,7 @@ export async function planRewind(
   });
   const pages = await overIndexGroups(view, async (groups) => {
     const firsts = await mapLimited(groups, GROUPS_IN_PARALLEL, (group) => plan(group));
-    // If a group stopped amid one key's versions, read on only if that key is on this page.
+    // An index group may stop partway through a key. Resume it unless that key is past `end`.
     const end = lastKeyOf(firsts);
     return mapLimited(firsts, GROUPS_IN_PARALLEL, async (first) => {
       let page = first;

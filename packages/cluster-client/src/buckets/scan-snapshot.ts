@@ -9,8 +9,9 @@ import type { VersionPage } from './scan-versions';
 
 const ATTEMPTS_MAX = 5;
 /**
- * Time limit for opening a snapshot in all index groups. They show one moment only if all open
- * while the first still delays its write responses. 10 % is a margin for clock drift.
+ * Time limit for opening a snapshot in all index groups. Each group then delays write responses for
+ * `SCAN_HOLD_MS`, and the snapshots are consistent only if all these delays overlap. The 10 %
+ * margin covers clock drift.
  */
 const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
 

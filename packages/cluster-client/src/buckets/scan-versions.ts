@@ -10,13 +10,12 @@ import { PageCursor } from '../storage/page-cursor';
 
 /** Limit for the versions in memory, over all index groups. */
 const VERSIONS_LOADED_MAX = 10_000;
-/** Most versions per page. Clients wait while the leader reads one; 250 slows scans by a third. */
+/** Maximum versions per page. Larger pages stall the leader's clients; smaller ones slow scans. */
 const PAGE_VERSIONS_MAX = 1_000;
 
 type VersionCursor = PageCursor<ListVersionEntry, VersionPosition>;
 
 export interface VersionScan {
-  /** All index groups of the cluster. */
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
   /** The scan begins after this key; null for all keys. */

@@ -6,7 +6,7 @@ import type { ClusterView } from '../view/cluster-view';
 
 const QUEUE_LENGTH_MAX = 10_000;
 const DISCARDS_AT_A_TIME_MAX = 8;
-/** Delay before a deletion is repeated. By then a shard in flight is durable, or never will be. */
+/** Delay before a blob is deleted again, to catch shards that were still being written. */
 const DISCARD_AGAIN_MS = 5_000;
 const AGAIN_MAX = 1_000;
 

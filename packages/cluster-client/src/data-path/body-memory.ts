@@ -8,7 +8,7 @@ import type { Allocation } from './stripe-pool';
 
 const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
-/** An account with more concurrent reads than this gets no read-ahead: it keeps the disks busy. */
+/** Above this many concurrent reads, an account keeps the disks busy without read-ahead. */
 const READS_WITH_READ_AHEAD_MAX = 128;
 /** Limits of the I/O buffer pool. They also bound this process's disk queue, and so latency. */
 const IO_BYTES_MAX = 48 * MIB;
@@ -16,11 +16,11 @@ const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
 /**
- * Prefix of the name under which an account's small and anonymous uploads queue for memory. Such a
- * queue may hold half of the memory that others do not hold.
+ * Prefixed to an account's name to give its small and anonymous uploads a separate memory queue.
+ * That queue may use half of the memory that other queues are not using.
  */
 const HALF_SHARE = 'half ';
-/** Buffers that one account's large uploads leave free for small uploads and other accounts. */
+/** Number of upload buffers that one account's large uploads must leave free for other uploads. */
 const UPLOADS_LEFT_MIN = 4;
 
 type Direction = 'writing' | 'reading';
@@ -48,7 +48,7 @@ export class BodyMemory {
     const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
     const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));
     const shared = { arena, clock, share: 3 / 4 };
-    // Keep client-paced buffers out of the I/O buffers' range, which they would fragment (B3).
+    // Reserve the end of memory for I/O buffers: those held by slow clients would fragment it (B3).
     const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
     const budgetBytes = arena.freeBytes - ioBytes - readAheadBytes;
     const uploadsMax = Math.min(transfersMax, budgetBytes / MIB);
@@ -89,8 +89,8 @@ export class BodyMemory {
   }
 
   /**
-   * Waits for a buffer for one exchange with the storage nodes (B3). Reads and writes have separate
-   * shares, so that writes to a frozen node do not hold up the reads that could go around it.
+   * Waits for an I/O buffer for one transfer to or from storage nodes (B3). Reads and writes have
+   * separate limits, so writes stuck on a frozen node do not block reads from other nodes.
    *
    * @throws StoreError CANCELLED
    */

@@ -12,7 +12,7 @@ const FRAME_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 4;
 /** Largest compressed-to-original size ratio that is worth decompressing on every read. */
 const RATIO_MAX = 0.9;
-/** Compression is abandoned when this many leading frames save too little. */
+/** A blob is stored uncompressed if this many frames at its start compress poorly. */
 const TRIAL_FRAMES = 4;
 /** Compressed frames cached from the sizing pass for the write. The rest is compressed twice. */
 const KEPT_FRAMES = 4;

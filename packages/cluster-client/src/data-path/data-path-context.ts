@@ -31,7 +31,6 @@ export interface DataPathOptions {
   readonly onShardDamaged?: ((blob: BlobRef, shardIndex: number) => void) | undefined;
 }
 
-/** The dependencies that reading and writing share. */
 export interface DataPathContext extends DataPathOptions {
   readonly memory: BodyMemory;
   readonly discarder: BlobDiscarder;

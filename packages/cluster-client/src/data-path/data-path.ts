@@ -10,8 +10,8 @@ export interface StoredRange extends ByteRange {
    */
   readonly isUnchecked?: boolean | undefined;
   /**
-   * For a sink that collects chunks of this size, counted from `from`, before it waits for its
-   * client. A read that is short of memory fetches nothing beyond the current chunk.
+   * Set if the sink buffers chunks of this size, counted from `from`, and blocks only between
+   * chunks. When memory is low, the read then prefetches only to the end of the current chunk.
    */
   readonly chunkBytes?: number;
 }

@@ -26,14 +26,13 @@ const BATCH_BYTES = 2 * CHUNK_PLAIN_BYTES;
 const TAIL_BYTES_MAX = 16 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-/** The encryption keys for one object version's body. */
 export interface BodyKey {
   readonly key: Buffer;
   /** For DSSE-KMS: the independent key of an inner layer in AES-256-CTR. */
   readonly innerKey: Buffer | null;
   /** Bucket id and object key, authenticated as associated data. */
   readonly name: string;
-  /** True when the ciphertext came from outside, so a wrong tag is no fault of this cluster. */
+  /** True if the body arrived already encrypted, so a bad GCM tag need not be our corruption. */
   readonly isForeign?: boolean;
 }
 
@@ -88,7 +87,7 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
     open.missingBytes -= piece.length;
     return open.outer.update(open.inner?.update(piece) ?? piece);
   };
-  // Not `async`: each promise makes the source pause and resume its socket.
+  // Not `async`: whenever a sink returns a promise, the body's socket is paused and resumed.
   const push = (bytes: Uint8Array, sent?: Buffer): Promise<void> | undefined => {
     if (sent !== undefined) freeBuffer(sent);
     if (current?.missingBytes === 0) {

@@ -74,7 +74,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
   };
 }
 
-/** Returns a body's streams. Their authenticated numbers must ascend, to detect swapped parts. */
+/** Returns a body's encrypted streams. Throws unless their authenticated part numbers ascend. */
 function orderedStreams({ streams = [] }: VersionBody): readonly EncryptedStream[] {
   if (streams.every(({ number }, index) => number > (streams[index - 1]?.number ?? -1)))
     return streams;

@@ -11,7 +11,6 @@ import { writeObject } from './write/write-object';
 export interface ErasureDataPath extends DataPath {
   /** Resolves when background deletions are done. */
   idle(): Promise<void>;
-  /** Numbers of shard reads sent so far, for metrics. */
   readCounts(): ReadCounts;
   /** Bytes of bodies that are in memory now, for metrics. */
   memoryBytes(): { readonly writing: number; readonly reading: number };

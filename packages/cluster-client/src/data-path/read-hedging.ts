@@ -31,7 +31,7 @@ interface DiskLatency {
 
 /** Numbers of shard reads that this process has sent, for metrics. */
 export interface ReadCounts {
-  /** The minimum of shard reads that the client requests needed. */
+  /** Shard reads that client requests would need even if no disk were slow or failed. */
   readonly primary: number;
   /** Reads sent in addition to a slow one. */
   readonly hedge: number;

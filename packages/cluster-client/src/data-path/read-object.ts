@@ -18,7 +18,7 @@ const WINDOW_STRIPES_MAX = 4;
 
 /** Without read-ahead memory, a read fetches at most this much at a time: one block. */
 const STEP_BYTES = 256 * 1024;
-/** Size of the pieces in which a read without read-ahead is pushed. Ciphers and TLS copy each. */
+/** Chunk size for the sink when a read has no read-ahead. Small, as decryption and TLS copy it. */
 const PIECE_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
@@ -83,8 +83,8 @@ interface OpenWindow {
 }
 
 /**
- * Pushes a range of one blob's stored bytes. While read-ahead memory is free, it pushes large
- * windows without a copy. Otherwise it reads small steps, so a slow client holds only one.
+ * Streams a range of a blob's stored bytes to `sink`. It reads ahead without copying while memory
+ * allows. Otherwise it reads one small piece at a time, so that a slow client holds little memory.
  */
 export async function readBlob(
   context: DataPathContext,
@@ -143,7 +143,8 @@ function stepEnd(range: StoredRange, from: number): number {
 function windowEnd(layout: StripeLayout, from: number, count: number): number {
   const stripeBytes = layout.profile.k * layout.blockBytes;
   const endStripe = Math.floor(from / stripeBytes) + count;
-  // Include a tiny last stripe in this window. Encryption tags cause one for round body sizes.
+  // Read a tiny final stripe together with this window. Such stripes are common, because encryption
+  // tags push a round body size just past a stripe boundary.
   const isTailNext = endStripe === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
   return (endStripe + Number(isTailNext)) * stripeBytes;
 }

@@ -56,7 +56,7 @@ export async function rewriteBody(
   }
 }
 
-/** Joins the results of several writes, which must all be blobs, to the data of one body. */
+/** Concatenates the blobs of several writes into one object body. No write may be inline. */
 export function joinData(parts: readonly CommittedData[]): CommittedData {
   assert(
     parts.every(({ inline }) => inline === null),

@@ -34,7 +34,7 @@ const ROUNDS_MAX = 3;
 const ROUND_PAUSE_MS = 150;
 /** A shard read this slow counts as stalled, and may overdraw the hedge budget. */
 const STALL_MS = 750;
-/** Recheck interval for a stalled read that could not be hedged: its node may be marked down. */
+/** How often a stalled, unhedged shard read checks whether its node was marked down. */
 const STALL_AGAIN_MS = 250;
 const GROUP_WAIT_MS = 1_000;
 /** A shared abort reason. Without one, each abort builds an exception with a stack trace. */
@@ -156,7 +156,7 @@ export class StripeReader {
     this.#isRead = true;
   }
 
-  /** For a replicated blob, moves the bytes that were read out of the I/O buffer, to `offset`. */
+  /** Copies a replicated blob's bytes from the I/O buffer to the read-ahead buffer at `offset`. */
   #moveCopyTo({ offset }: Allocation): void {
     if (this.#window.blob.profile.k > 1) return;
     const [first] = this.#done.values();
@@ -173,9 +173,8 @@ export class StripeReader {
   }
 
   /**
-   * The error for too few shards. For a group inside one zone it tells two causes apart (S-4).
-   * ZONE_OUT: the nodes are down by the map, or this read could not connect to them, and the data
-   * will return with the zone. TOO_FEW_SHARDS: load, corruption, or disks that were given up.
+   * Builds the error for a read that got too few shards (S-4). It is ZONE_OUT if a one-zone
+   * placement group's nodes are only down or unreachable, and otherwise TOO_FEW_SHARDS.
    */
   #tooFew({ zone, slots, profile }: PlacementGroup): StoreError {
     const map = this.#context.view.map();
@@ -269,8 +268,8 @@ export class StripeReader {
         .then(
           () => hedging.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
           (error: unknown) => {
-            // Report the bad shard here, because other reads avoid this disk. The disk still counts
-            // as slow: an error response does not show how long a read takes.
+            // Report a bad shard now, because only probes read from a slow disk. Record no latency:
+            // an error response does not show how long a read takes.
             if (isDamage(error)) this.#noteDamage({ shardIndex, diskId }, error);
           },
         )
@@ -289,7 +288,7 @@ export class StripeReader {
     for (const reader of primaries) this.#start(reader);
   }
 
-  /** Chooses the first shards to read. Those beyond the wanted ones cost hedge tokens. */
+  /** Chooses the first shards to read. Extra reads to avoid a slow disk use the hedging budget. */
   #choosePrimaries(): readonly ShardReader[] {
     const { blob, wanted } = this.#window;
     const { view, hedging } = this.#context;
@@ -384,9 +383,9 @@ export class StripeReader {
   }
 
   /**
-   * Aborts reads from nodes that were marked down meanwhile, rather than wait for their timeout. A
-   * last-resort read, sent to a node that was down already (R5), is aborted only if it stalls and
-   * its disk has failed recently: reads of an unreachable zone must not fill the memory.
+   * Aborts reads from nodes that were marked down after the read began. A last-resort read from a
+   * node that was already down (R5) is aborted only if it stalls and its disk has failed recently.
+   * That keeps reads from an unreachable zone from piling up in memory.
    */
   #abandonDown(isStalled: boolean): void {
     const { view } = this.#context;
@@ -539,7 +538,7 @@ export class StripeReader {
   }
 }
 
-/** The distance between two shards of a window in memory. */
+/** Buffer size per shard for reading this byte range: its length, rounded up for SIMD. */
 function strideBytesOf({ fromBytes, toBytes }: ShardWindow): number {
   return Math.ceil((toBytes - fromBytes) / VECTOR_BYTES) * VECTOR_BYTES;
 }

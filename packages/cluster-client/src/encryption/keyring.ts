@@ -58,7 +58,7 @@ export interface KeyGrant {
   readonly grantId: string;
   readonly name: string;
   readonly createdMs: number;
-  /** Who gets the grant: a user's or role's unique id, or an account id, as in `retirer`. */
+  /** The unique id of the user or role, or the id of the account, that receives the grant. */
   readonly grantee: string;
   readonly retirer?: string | undefined;
   readonly operations: readonly string[];
@@ -152,7 +152,7 @@ export class Keyring {
       this.keys.update(
         keyId,
         (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
-        // The account's one managed key is exempt from its quota, so that uploads cannot fail.
+        // The key that S3 creates for an account is exempt from quota, or uploads could fail.
         () => (key.isManaged === true ? undefined : key.accountId),
       );
     return key.isManaged === true
@@ -178,7 +178,7 @@ export class Keyring {
 
   /** Returns the key with new material. The old material still decrypts. */
   rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
-    // Test our root key on existing material: if it is wrong, no other node could unwrap ours.
+    // Prove our root key by unwrapping existing material, so we never wrap with a key others lack.
     const witness = [key, ...this.keys.all().values()].find(
       ({ materials }) => materials.length > 0,
     );
@@ -199,7 +199,10 @@ export class Keyring {
     return { ...key, materials };
   }
 
-  /** Unwraps a version. @throws StoreError KMS_UNAVAILABLE (wrong root key), DECRYPTION_FAILED */
+  /**
+   * Decrypts one version of a KMS key's material with the root key.
+   * @throws StoreError KMS_UNAVAILABLE (wrong root key), DECRYPTION_FAILED
+   */
   material({ keyId, materials }: KeyRecord, version: number): Buffer {
     const [material, rootKey] = [materials[version], this.rootKey.decryptionKeys()];
     if (material === undefined) throw new StoreError('DECRYPTION_FAILED', { keyId, version });
@@ -245,7 +248,7 @@ export class Keyring {
           rotation: { days, nextMs: nowMs + days * DAY_MS },
         };
       });
-      // An account that keeps changing its key must not hold up the keys of the others.
+      // Skip a key that is being updated concurrently, so that it cannot block the remaining keys.
       const left = await changed.catch((error: unknown) => {
         if (hasCode(error, 'OVERLOADED')) return due;
         throw error;

@@ -80,7 +80,7 @@ export class Kms {
 export function keyIdOfCiphertext(ciphertext: Buffer): string {
   if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
     throw new StoreError('DECRYPTION_FAILED');
-  // Format the id verbatim: `formatUuid` would hide tampering with the version and variant bits.
+  // Avoid `formatUuid`: it overwrites the UUID version and variant bits, hiding any tampering.
   const hex = ciphertext.toString('hex', 1, LOCATOR_AT - 2);
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

@@ -56,7 +56,7 @@ export class RootKey {
     return this.#records.update(RECORD, change);
   }
 
-  /** The fingerprints of the needed keys that are not among `held`. */
+  /** Returns the fingerprints of the root keys that the cluster needs and `held` lacks. */
   missing(held = this.held): readonly string[] {
     return (this.record?.needed ?? []).filter((fingerprint) => !held.includes(fingerprint));
   }
@@ -72,7 +72,7 @@ export class RootKey {
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'the setting rootKey is missing' });
   }
 
-  /** The keys that the cluster needs, for `encryptText`. @throws StoreError KMS_UNAVAILABLE (R2) */
+  /** The cluster's required root keys, concatenated. @throws StoreError KMS_UNAVAILABLE (R2) */
   encryptionKeys(): Buffer {
     const { record } = this;
     return record === null ? this.decryptionKeys() : selectRootKeys(this.#keys, record.needed);
@@ -85,7 +85,7 @@ export function rootKeysOf(rootKey: Buffer | null | undefined): ReadonlyMap<stri
   return new Map(keys.map((key) => [fingerprintOf(key), key]));
 }
 
-/** Concatenates the `needed` keys. @throws StoreError KMS_UNAVAILABLE when one is not held */
+/** Concatenates root keys by fingerprint. @throws StoreError KMS_UNAVAILABLE if one is missing */
 export function selectRootKeys(
   held: ReadonlyMap<string, Buffer>,
   needed: readonly string[],

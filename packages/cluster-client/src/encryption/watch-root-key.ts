@@ -7,7 +7,7 @@ import type { RootKey } from './root-key';
 
 /** A node that lacks a root key repeats its report this often. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** First poll interval. Short: until the cluster records its root key, gateways may disagree. */
+/** First poll interval. Short, as gateways may use different root keys until one is recorded. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {

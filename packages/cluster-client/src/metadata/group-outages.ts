@@ -24,7 +24,7 @@ export class GroupOutages {
     this.#outages.delete(group);
   }
 
-  /** Decides what a request does after all hosts of the Raft group have failed. */
+  /** With no known host responding: retry later, ask all nodes for the leader, or fail fast. */
   nextStep(group: string, nowMs: number): 'wait' | 'ask-all' | 'fail' {
     const outage = this.#outages.get(group);
     if (outage === undefined || nowMs - outage.metMs > OUTAGE_TTL_MS) return 'wait';

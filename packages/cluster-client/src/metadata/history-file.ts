@@ -38,7 +38,7 @@ export class HistoryFile {
     this.#options = options;
   }
 
-  /** Reads the saved log position. It is empty if the file is missing, corrupt or foreign. */
+  /** Reads the saved log position; empty if the file is missing, corrupt or another cluster's. */
   read(): History {
     try {
       return this.#parse(this.#options.files.readFileSync(this.#path).toString());

@@ -31,7 +31,7 @@ export class LocalNodes {
   readonly unresponsivePeers = new UnresponsivePeers();
   readonly seen = new SeenHistory();
   readonly watch = new SharedWatch();
-  /** Called when a metadata node finds itself stale. Set by a supervisor that can recover it. */
+  /** Called when a metadata node detects that it was rolled back, so its server can recover it. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */
   onUnreachable: (address: HostPort) => void = () => undefined;

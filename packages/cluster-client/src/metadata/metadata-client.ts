@@ -20,7 +20,7 @@ export interface CallOptions {
    * an overloaded group responds to other calls.
    */
   readonly timeoutMs?: number | undefined;
-  /** The account on whose behalf the index is read. Listings are served round-robin by sender. */
+  /** Fair-queuing id of the caller, usually its account. Listings are served round-robin by it. */
   readonly sender?: string | undefined;
   /**
    * Called before the result or the refusal with the index in the group's log at which it holds.
@@ -52,8 +52,8 @@ export interface MetadataClient {
   ): Promise<RootQueries[Name]['result']>;
 
   /**
-   * Proposes a command to an index group. A command for one key or blob follows splits, so `group`
-   * may come from a stale view. Others need a current name of `indexGroupsOf`, or get WRONG_GROUP.
+   * Proposes a command to an index group. A command for one key or blob is rerouted after a split.
+   * Any other fails with WRONG_GROUP unless `group` is from an up-to-date `indexGroupsOf`.
    */
   index<Name extends IndexCommandName>(
     group: string,
@@ -72,8 +72,8 @@ export interface MetadataClient {
   heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult>;
 
   /**
-   * Asks each reachable host of an index group which references to the blobs it knows in its own
-   * copy. Not linearizable. Use it to prove that a blob is unreferenced for good.
+   * Asks each reachable replica of an index group whether its local state references the blobs. Not
+   * linearizable. Use it to prove that a blob is permanently unreferenced.
    */
   witnessBlobs(
     group: string,

@@ -43,7 +43,7 @@ export class SeenHistory {
     const before = this.current;
     const recoveries = recoveryEpochOf(history) - this.recoveryEpoch;
     if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
-    // Keep the last known time: a recovery sends none, nor does an older build just after startup.
+    // `timeMs` is absent after a disaster recovery, and from an older release that just started.
     const { epochs, index, timeMs = before.timeMs } = history;
     this.current = { epochs: epochs.slice(-1), index, timeMs };
     for (const listener of this.#listeners) listener();

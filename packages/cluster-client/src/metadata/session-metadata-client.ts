@@ -276,10 +276,10 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   /**
-   * Queries who leads the Raft groups, and calls `listener` for each response. Queries the voters
-   * of `root` and, for each group on other hosts, its leader, or all hosts while that is unknown or
-   * unresponsive. With `only`, queries exactly those nodes. Returns the queried node ids, which
-   * omit a joining leader whose address is not known yet.
+   * Asks nodes who leads each Raft group, and calls `listener` per response. Unless `only` lists
+   * the nodes, it asks the voters of `root`, and the leader of each group hosted elsewhere (all its
+   * hosts if the leader is unknown or unresponsive). Returns the ids of the nodes asked, which omit
+   * a joining leader whose address is not known yet.
    */
   queryLeaders(
     listener: LeadersListener,
@@ -425,7 +425,7 @@ export class SessionMetadataClient implements MetadataClient {
     }
   }
 
-  /** Returns a request's deadline. The default extends while an overloaded group progresses. */
+  /** Returns a request's deadline. The default extends while the Raft group is slow but alive. */
   #deadlineMs(
     request: Request,
     attempts: Attempts,
@@ -535,7 +535,7 @@ function reportLogIndex(
   const { logIndex } = response;
   if (logIndex === undefined || options?.onLogIndex === undefined) return;
   if (!response.ok && response.code === 'WRONG_GROUP') return;
-  // A deduplicated result belongs to an earlier attempt, whose log index is unknown.
+  // Report no log index if the response may be the cached result of an earlier attempt.
   const isKept = request.reissue !== null && attempts.isUncertain;
   options.onLogIndex(isKept || attempts.isRerouted ? null : logIndex);
 }

@@ -71,8 +71,8 @@ export class SessionTable {
   }
 
   /**
-   * Replaces the list of metadata nodes. Omits a joining node, which may not respond yet, unless it
-   * has Raft groups of its own.
+   * Replaces the list of metadata nodes. Omits a joining node, which may not respond yet, unless
+   * its entry lists the Raft groups that it hosts.
    */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
     const present = (nodes ?? []).filter(

@@ -23,7 +23,7 @@ export class SharedWatch {
   /** Sends the gateway's long poll, and offers its response to the other roles. */
   async lead(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = { request, sentMs: clock.monotonicMs(), response: send(request) };
-    // Share only long polls: a gateway sends others when it is stale, and so maybe partitioned.
+    // Do not share a poll with `waitMs` 0: it means that the gateway is stale and may be cut off.
     if (request.waitMs > 0 && request.withIdentities) this.#open = poll;
     try {
       return await poll.response;
@@ -40,7 +40,7 @@ export class SharedWatch {
     const lateMs = clock.monotonicMs() - poll.sentMs;
     const response = await poll.response.catch(() => null);
     if (response === null) return send({ ...request, waitMs: 0 });
-    // Make `waitedMs` relative to the caller's own request. It may become negative.
+    // The shared poll began `lateMs` before this request, so deduct that, even below zero.
     const result = { ...response, waitedMs: (response.waitedMs ?? 0) - lateMs };
     if (request.withIdentities || result.kind === 'unchanged') return result;
     const map = { ...result.map, identities: [], removedIdentities: [] };

@@ -13,7 +13,6 @@ const NO_BYTES = Buffer.alloc(0);
 export interface ExchangeEnd {
   resolve(document: Buffer): void;
   reject(error: StoreError): void;
-  /** Called when bytes have arrived. */
   onProgress(): void;
 }
 
@@ -27,7 +26,7 @@ export class BodyReceiver implements ResponseReceiver {
   readonly #isUnchecked: boolean;
   #shard: Uint8Array;
   #checksums: PageChecksums | null = null;
-  /** The bytes after those of the shard: the checksum table, or the whole document. */
+  /** The response bytes that are not shard data: the checksum table, or a non-shard body. */
   #rest = NO_BYTES;
   #received = 0;
   #error: StoreError | null = null;

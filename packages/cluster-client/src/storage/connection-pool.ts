@@ -24,7 +24,7 @@ const WAITERS_MAX = 1_024;
 const WAIT_TIMEOUT_MS = 5_000;
 /** Most bytes that one connection's socket buffers can hold after they count as sent. */
 const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
-/** The write rate of a hard disk with many streams: 40 MB/s. */
+/** Lowest write rate assumed for a disk: 40 MB/s, as for a hard disk with many streams. */
 const DISK_BYTES_PER_MS_MIN = 40_000;
 
 /** A pool of keep-alive connections to one storage process. */

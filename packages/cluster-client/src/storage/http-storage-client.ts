@@ -57,7 +57,6 @@ export interface StorageClientOptions extends RpcAccess, NetworkContext {
 /** Default connection limit per disk. Exceeds a gateway's upload limit: each upload holds one. */
 const CONNECTIONS_OF_DISK_MAX = 4_096;
 const SWEEP_INTERVAL_MS = 200;
-/** Unused pools are closed after this time. */
 const POOL_UNUSED_MAX_MS = 60_000;
 
 /** Placeholder disk id for shard sum requests, which any worker of a node can serve. */
@@ -75,7 +74,7 @@ interface ExchangeRequest extends SignedRequest, Destination {
   /** The buffer that receives shard bytes. If absent, the response body is a small document. */
   readonly shard?: Uint8Array;
   readonly isUnchecked?: boolean | undefined;
-  /** The time that the node may take in addition to the timeout for progress. */
+  /** Time added to the idle timeout, for a request that the storage node needs long to process. */
   readonly workMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -213,7 +212,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
     return Promise.resolve();
   }
 
-  /** Sends an idempotent request. Retries once after a stale keep-alive connection or key. */
+  /** Sends an idempotent request. Retries once if the pooled connection or session key is stale. */
   async #exchange(request: ExchangeRequest): Promise<Buffer> {
     try {
       for (let attempt = 0; ; attempt += 1) {

@@ -23,7 +23,7 @@ export class PageChecksums {
   #pageCrc = 0;
   #pageFill = 0;
 
-  /** `lengthBytes` is the greatest length of the sequence. */
+  /** @param lengthBytes the maximum number of bytes that will be checksummed */
   constructor(lengthBytes: number) {
     this.#table = Buffer.allocUnsafe(checksumTableBytes(lengthBytes));
   }
@@ -45,7 +45,7 @@ export class PageChecksums {
     return this.#table.subarray(0, this.#tableEnd);
   }
 
-  /** The checksum of `table()`, for a sender that cannot send the table itself. */
+  /** The checksum of `table()`. It is sent instead of the table when a shard write is truncated. */
   tableChecksum(): number {
     return pageChecksum(this.table());
   }

@@ -25,7 +25,6 @@ export interface ResponseHead {
   readonly contentLength: number;
 }
 
-/** Receives the response of one exchange. */
 export interface ResponseReceiver {
   onHead(head: ResponseHead): void;
   /** The buffer for the next bytes of the body; never empty while bytes are missing. */

@@ -19,11 +19,11 @@ export interface ShardSumTerm {
   readonly coefficient: number;
   readonly shardIndex: number;
   readonly diskId: DiskId;
-  /** The node that has the shard; null for the node that computes the sum. */
+  /** The storage node that has the shard; null if that is the node receiving this request. */
   readonly node: SumNode | null;
 }
 
-/** The identity and address of a storage node that contributes to a shard sum. */
+/** A storage node with one of the shards that are linearly combined to rebuild a lost shard. */
 export type SumNode = Pick<
   StorageNodeEntry,
   'nodeId' | 'incarnation' | 'host' | 'bulkPort' | 'rpcPort'
@@ -36,7 +36,7 @@ export interface ShardSumRequest {
   readonly terms: readonly ShardSumTerm[];
 }
 
-/** Largest range of one request for a sum of shards: the node buffers it for every shard. */
+/** Largest byte range of a partial sum request. The node buffers that much of each source shard. */
 export const SUM_RANGE_BYTES_MAX = 1024 * 1024;
 const TERMS_MAX = 31;
 const SHARD_INDEX_MAX = 31;
@@ -64,7 +64,7 @@ export function formatShardSum(request: ShardSumRequest): string {
   return `/sums/${blobId}?offset=${offsetBytes}&length=${lengthBytes}&term=${list.join('&term=')}`;
 }
 
-/** Parses the target of a request for a sum. @throws StoreError INVALID_ARGUMENT. */
+/** Parses a `GET /sums/…` URL (see `ShardSumTerm`). @throws StoreError INVALID_ARGUMENT */
 export function parseShardSum(target: string): ShardSumRequest {
   const [, blobId, query = ''] = TARGET.exec(target) ?? [];
   if (blobId === undefined) throw invalid('path');

@@ -10,8 +10,8 @@ import type { ShardCut, ShardWriter } from './storage-client';
 export interface ShardWriterOptions {
   readonly pool: ConnectionPool;
   /**
-   * Makes the signed request head. Called when the first block is there, because a body may wait
-   * for memory longer than a signature is valid. Asynchronous only while a session key is fetched.
+   * Builds the signed request head. Called only when the first block is ready, as a signature could
+   * expire while the upload waits for memory. Asynchronous only while a session key is fetched.
    */
   readonly signHead: () => string | Promise<string>;
   /** Sends, on another connection, the request that truncates this PUT; see `ShardCut`. */

@@ -56,7 +56,7 @@ export interface ShardAttributes {
  * shard of a shorter blob, and closes the PUT's connection.
  */
 export interface ShardCut {
-  /** The size of the shorter blob: the stripes that were sent. */
+  /** The blob's size after truncation, which covers the stripes sent so far. */
   readonly blobSizeBytes: number;
   /** CRC-32 of the page checksum table of the bytes that were sent. */
   readonly tableChecksum: number;

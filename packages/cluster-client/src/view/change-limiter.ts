@@ -13,15 +13,12 @@ import type { BucketRecord } from '@azimuth/records';
 import type { ClusterView } from './cluster-view';
 
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
-/** The bytes of a change that cost no tokens. Nearly all bucket records are smaller. */
+/** Bytes of each change that are exempt from the rate limit. Most bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
 /** Rate limit charge, in bytes, per part when a multipart upload is completed or aborted. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
-/**
- * Longest wait for the rate limit when a multipart upload is completed or aborted. Large uploads
- * tend to end together, and each may use over 2 s worth of the rate.
- */
+/** Longest rate limit wait to complete or abort an upload. A large one costs over 2 s of tokens. */
 const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
 /** Most changes in flight, over all accounts. */
 const CHANGES_MAX = 128;
@@ -55,8 +52,8 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a command that stores the record of a bucket, once it is admitted. It pays for the size
-   * that the record has then: many requests may have begun while the bucket was still empty.
+   * Runs a command that rewrites a bucket's record, within the rate limit. It is charged the
+   * record's size at admission, because the record may have grown since the request arrived.
    *
    * @param addedBytes by how much the command can make the record grow
    * @throws StoreError OVERLOADED
@@ -70,10 +67,10 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a document's compare-and-set within the rate limit. Those of one account run one at a
-   * time, because retries after conflicts would load the metadata that all accounts share.
+   * Runs a compare-and-set on a root group document within the rate limit. An account runs one at a
+   * time, because retries after conflicts would load the root group, which all accounts share.
    *
-   * @param documentOf returns the document as it is now
+   * @param documentOf returns the current document
    * @throws StoreError OVERLOADED
    */
   changeDocument<Result>(

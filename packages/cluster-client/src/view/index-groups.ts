@@ -5,7 +5,7 @@ import { indexGroupOfKey } from '@azimuth/records';
 
 import type { ClusterView } from './cluster-view';
 
-/** Most waits for the view to show an index split, which `root` records in a second or two. */
+/** How many times to poll the cluster map for an index group split, which appears in 1 to 2 s. */
 const SPLIT_WAITS_MAX = 20;
 const SPLIT_WAIT_MS = 250;
 
@@ -18,7 +18,7 @@ export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
   return indexGroupNames(map.settings.indexGroups).map((group) => withLastSplit(group, map));
 }
 
-/** The name in {@link indexGroupsOf} under which the versions of a key can be listed. */
+/** Returns the index group that holds a key, named as in {@link indexGroupsOf}: `index-0@3`. */
 export function listingGroupOf(
   address: Parameters<typeof indexGroupOfKey>[0],
   map: Pick<ClusterMap, 'settings'>,
@@ -34,7 +34,7 @@ function withLastSplit(group: string, { settings }: Pick<ClusterMap, 'settings'>
   return split === undefined ? group : groupAfterSplit(group, split);
 }
 
-/** The name in {@link indexGroupsOf} of a group whose last split is `split`. */
+/** Returns an index group's name tagged with its last split, such as `index-0@3`. */
 export function groupAfterSplit(group: string, split: number): string {
   return `${group}@${split}`;
 }

@@ -24,7 +24,7 @@ import { SuspectDisks } from '../storage/suspect-disks';
 import type { ClusterView, IdentitySnapshot } from './cluster-view';
 import { IdentityTable } from './identity-table';
 
-/** Wait of one long poll, and so the greatest age of a working view. See CUT_OFF_AGE_MS. */
+/** Duration of one long poll, and so the maximum age of a connected view. See CUT_OFF_AGE_MS. */
 const WATCH_WAIT_MS = 2_000;
 const WATCH_TIMEOUT_MS = 5_000;
 const BACKOFF = { baseMs: 50, maxMs: 500 };
@@ -150,7 +150,7 @@ export class WatchedClusterView implements ClosableClusterView {
     while (!this.#isClosed) {
       const queriedMs = clock.monotonicMs();
       try {
-        // Request an immediate response while the view is missing or stale.
+        // Long-poll only if our cluster map is fresh. Otherwise ask for an immediate response.
         const waitMs = this.ageMs() < WATCH_WAIT_MS / 4 ? WATCH_WAIT_MS : 0;
         const since = this.#map?.version ?? 0;
         const request = { since, waitMs, withIdentities };
@@ -244,7 +244,7 @@ function changed<Key, Entry>(
   nameOf: (entry: Entry) => Key,
   removed: readonly Key[] = [],
 ): ReadonlyMap<Key, Entry> {
-  // Reuse an unchanged table, because placement caches its results by object identity.
+  // Return the same Map if nothing changed: placement caches its results by object identity.
   if (before !== undefined && present.length + removed.length === 0) return before;
   const entries = new Map(before);
   for (const key of removed) entries.delete(key);

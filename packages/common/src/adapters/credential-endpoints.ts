@@ -17,9 +17,9 @@ for (const address of ['169.254.169.254', '169.254.170.2', '169.254.170.23'])
 for (const address of ['fd00:ec2::254', 'fd00:ec2::23']) ENDPOINTS.addAddress(address, 'ipv6');
 
 /**
- * Returns the DNS lookup for a request to `url`, which fails for a credential endpoint.
+ * Returns a DNS lookup function that rejects cloud credential endpoints such as 169.254.169.254.
  *
- * @throws StoreError UNAVAILABLE when the URL has such an address, which Node would not look up
+ * @throws StoreError UNAVAILABLE if `url` has such an IP address as its host, which bypasses DNS
  */
 export function guardedLookup(url: URL, lookup: LookupFunction = dnsLookup): LookupFunction {
   const refusal = () =>

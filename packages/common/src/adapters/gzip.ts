@@ -13,7 +13,7 @@ export const gunzip: (packed: Buffer, limits: { maxOutputLength: number }) => Pr
 /** Compresses a text that arrives in pieces into one gzip member. */
 export interface GzipWriter {
   write(text: string): Promise<void>;
-  /** The size of the text so far. */
+  /** Returns the number of uncompressed bytes written so far. */
   plainBytes(): number;
   finish(): Promise<Buffer>;
 }

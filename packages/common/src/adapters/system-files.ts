@@ -238,7 +238,6 @@ function isAligned(buffers: readonly Uint8Array[], position: number): boolean {
   );
 }
 
-/** Returns `buffers` without their first `count` bytes. */
 function dropBytes(buffers: readonly Uint8Array[], count: number): readonly Uint8Array[] {
   let skip = count;
   for (const [index, buffer] of buffers.entries()) {

@@ -18,7 +18,6 @@ const SPARE_DESCRIPTORS = 32;
  */
 const EVENT_LOOP_SAMPLE_MS = 1_000;
 
-/** This Node.js process. */
 export const systemProcess: Process = {
   pid: process.pid,
   machineClock: { monotonicMs: () => Number(process.hrtime.bigint()) / 1e6 },

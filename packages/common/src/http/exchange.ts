@@ -55,7 +55,7 @@ export class Exchange {
   #isBodySent = false;
   #hasResponseBegun = false;
   #stopSource: ((reason: Error) => void) | null = null;
-  /** The start of the time that counts for the timeout. Null while the peer waits for us. */
+  /** When the timeout began to run. Null while it is paused to wait for our own request body. */
   #sinceMs: number | null;
   #cancelTimer: () => void;
 

@@ -28,7 +28,7 @@ export class Demand {
     });
   }
 
-  /** Notes that this worker uses the rate of `key`. Returns its share: above 0, and at most 1. */
+  /** Marks this worker as using the rate limit `key`, and returns its fraction of that limit. */
   claim(key: string): number {
     const [workers, nowMs] = [this.#workersOf(key), this.#clock.monotonicMs()];
     if (nowMs - (workers.get(this.#index) ?? -Infinity) >= ANNOUNCE_MS) {

@@ -1,10 +1,10 @@
 import { Tally } from '../tally';
 
 /**
- * The priority with which something is charged to a quota:
- * - `share`: an account asks for it.
- * - `overhead`: Azimuth needs it to serve what the account has. It may exceed the share.
- * - `reserve`: the operator or the system needs it. Only for amounts that no tenant can inflate.
+ * The priority of a charge against a quota that all accounts share:
+ * - `share`: requested by an account, and limited to its fair share.
+ * - `overhead`: needed by Azimuth for an account's existing resources. May exceed the fair share.
+ * - `reserve`: needed by the operator or the system. Only for amounts that no tenant can inflate.
  */
 export type Claim = 'share' | 'overhead' | 'reserve';
 
@@ -40,7 +40,7 @@ export class FairShareQuota {
     return this.#held.total;
   }
 
-  /** True when the account may hold `growth` more. Without growth, that is always so. */
+  /** True if the account's usage may grow by `growth`. Always true if `growth` is 0 or less. */
   fits(account: string, growth: number, claim: Claim = 'share'): boolean {
     if (growth <= 0) return true;
     const capacity = this.#capacity;
@@ -54,7 +54,7 @@ export class FairShareQuota {
     return this.#held.of(account) + growth <= share * (claim === 'overhead' ? OVERHEAD_FACTOR : 1);
   }
 
-  /** Counts a change, whether it fits or not. A negative amount releases capacity. */
+  /** Adds to an account's usage without checking the quota. A negative amount releases capacity. */
   add(account: string, amount: number): void {
     this.#held.add(account, amount);
   }

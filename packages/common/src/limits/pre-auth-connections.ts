@@ -47,7 +47,7 @@ export class PreAuthConnections {
     this.#release(endpointsOf(socket));
   }
 
-  /** Closes all connections that are still counted. */
+  /** Closes all connections that have not authenticated yet. */
   close(): void {
     this.#queue.clear();
   }

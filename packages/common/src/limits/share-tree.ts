@@ -8,7 +8,7 @@ const SEPARATOR = '\t';
 /** The fraction of its parent's remaining limit that a member, such as an access key, may hold. */
 const MEMBER_SHARE = 15 / 16;
 
-/** The name of a holder within the share of `parent`, which is an account or another member. */
+/** Builds the hierarchical fair-share id of `member` (such as an access key) under `parent`. */
 export function memberOf(parent: string, member: string): string {
   return parent + SEPARATOR + member;
 }
@@ -19,7 +19,7 @@ export function accountOf(holder: string): string {
   return end < 0 ? holder : holder.slice(0, end);
 }
 
-/** The names of all levels of a holder: its account first, and itself last. */
+/** Returns all prefixes of a hierarchical holder name, from its account to the full name. */
 export function levelsOf(holder: string): string[] {
   const end = holder.lastIndexOf(SEPARATOR);
   return end < 0 ? [holder] : [...levelsOf(holder.slice(0, end)), holder];
@@ -42,7 +42,7 @@ export class ShareTree {
     return this.#total;
   }
 
-  /** Returns the amount that a holder and its members hold. */
+  /** Returns the amount charged to a holder, such as an account, including its descendants. */
   of(holder: string): number {
     return this.#held.of(holder);
   }

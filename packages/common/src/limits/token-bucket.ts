@@ -54,7 +54,7 @@ export class RateLimiter {
   readonly #share: () => number;
   #waiting = 0;
 
-  /** @param share returns the current factor for both rates */
+  /** @param share returns the fraction of `rates` that may be used at the moment */
   constructor(
     clock: Clock,
     rates: { readonly bytesPerSecond: number; readonly operationsPerSecond?: number },

@@ -10,7 +10,7 @@ import type { Process } from './process';
  * large one takes long, so a few kills in a row must not trigger it.
  */
 export const CRASHES_MAX = 5;
-/** Uptime that resets the crash count. A corrupt LevelDB crashes before that, mostly compacting. */
+/** Uptime that resets the crash count. A corrupt LevelDB crashes sooner, usually in compaction. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
@@ -41,7 +41,9 @@ export class CrashLoopDetector {
     this.#options = options;
   }
 
-  /** Runs `start`, counting it if it crashes. `isDue` tells it to discard a crash-looping store. */
+  /**
+   * Runs `start` and counts its crashes. After a crash loop, `isDue` asks it to reset its store.
+   */
   async guard<Opened>(start: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
       const opened = await start(await this.begin());
@@ -53,7 +55,7 @@ export class CrashLoopDetector {
     }
   }
 
-  /** Counts this startup durably. True when the caller must discard the store before opening it. */
+  /** Records this startup on disk. True in a crash loop: the caller must then discard its store. */
   async begin(): Promise<boolean> {
     const earlier = await this.#read();
     const { process } = this.#options;
@@ -75,7 +77,7 @@ export class CrashLoopDetector {
     await this.end();
   }
 
-  /** Resets the crash count. Idempotent. Never rejects, and a hung disk blocks no event loop. */
+  /** Resets the crash count without blocking the event loop. Idempotent, and never rejects. */
   async end(): Promise<void> {
     this.#cancel?.();
     await this.#options.files

@@ -1,10 +1,10 @@
 /** The fraction of a process's file descriptors that each use may take. Transfers get the rest. */
 const SHARES = {
   clientConnections: 3 / 8,
-  /** Open LevelDB tables: its own process-wide cap, beyond 1,000 mmapped ones (`env_posix.cc`). */
+  /** LevelDB's open SSTables. This matches the limit that LevelDB sets itself (`env_posix.cc`). */
   levelTables: 1 / 5,
   idleSegments: 1 / 20,
-  /** Unauthenticated connections of each of the three control ports. */
+  /** Share for unauthenticated connections, on each of the three control ports. */
   controlPort: 1 / 64,
   /** Unauthenticated connections of the shard port, to which peers connect in bursts. */
   shardsPort: 1 / 16,

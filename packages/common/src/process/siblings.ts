@@ -8,7 +8,6 @@ export interface Topic<Message, Response> {
 
 /** The workers that share the work and the limits of one node. */
 export interface Siblings {
-  /** This worker's index among the node's workers. */
   readonly index: number;
   /** Subscribes `onMessage` to a topic. Messages and responses must be plain data. */
   topic<Message, Response>(

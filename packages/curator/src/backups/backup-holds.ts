@@ -15,10 +15,7 @@ export interface KeptGarbage {
   afterId: string | null;
   /** Total shard bytes of the garbage entries up to `afterId` that are retained for backups. */
   settledBytes: number;
-  /**
-   * `settledBytes` plus the retained garbage beyond `afterId`. The cursor cannot reach that garbage
-   * while an earlier entry waits for an unreachable disk.
-   */
+  /** Shard bytes of all garbage retained for backups, including the entries after `afterId`. */
   totalBytes: number;
 }
 
@@ -76,7 +73,10 @@ export class BackupHolds {
       );
   }
 
-  /** Returns the index group's mutable garbage cursor, which is valid until the backups change. */
+  /**
+   * Returns the mutable tally and scan position of an index group's garbage that backups retain. It
+   * is valid until the set of backups changes.
+   */
   garbageOf(indexGroup: string): KeptGarbage {
     const known = this.backups.length === 0 ? undefined : this.#garbage.get(indexGroup);
     const kept = known ?? { afterId: null, settledBytes: 0, totalBytes: 0 };
@@ -97,7 +97,7 @@ export class BackupHolds {
     return nowMs;
   }
 
-  /** True if a backup may need the shards that a placement group left on its former disks (H2). */
+  /** True if a backup may need shards on the disks that a placement group has since left (H2). */
   keepsStrays(placedSinceMs: number): boolean {
     return this.#note(
       this.backups.some(

@@ -65,7 +65,8 @@ export function retainedBackups(
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   const isRetained = (each: BackupEntry): boolean => {
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // Backups age only while the cluster runs, so a nearly full catalog also evicts by date.
+    // Retention counts only cluster uptime. If the backup list is nearly full, its oldest entry
+    // also expires by calendar time.
     const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
     return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
   };

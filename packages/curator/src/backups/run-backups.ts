@@ -61,7 +61,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
       error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason, retries };
     return { served: before.requested, rounds: now.rounds + 1, isSuspect, failure };
   });
-  // Prune after success or on full disks. After other failures, the leftovers let a retry resume.
+  // Keep a failed backup's chunks so that a retry can reuse them, unless the disks are full.
   if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
 }
 
@@ -112,7 +112,7 @@ async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();
   const listed = new Set(catalog.backups.map(({ id }) => id));
-  // A restored catalog does not know the backups that came after it.
+  // Keep all backups after a restore, because the restored catalog lacks the newer ones.
   const keepsAll = isDeletionHeld(view) || newestOnDisks(catalog) === undefined;
   const { clusterId } = view.map().settings;
   const zoneOf = (diskId: string): string | undefined =>

@@ -29,7 +29,8 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
-  // Mark future-dated backups in this unpausable job: safe shard deletion depends on the marks.
+  // Flag future-dated backups, so that garbage collection keeps the shards they may need. This job
+  // does it because an operator cannot pause it.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
@@ -49,7 +50,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
-  // A limit of 0 also covers misplaced and orphaned shards, which `keptBytes` does not count.
+  // At a limit of 0, release even if `keptBytes` is 0: it omits misplaced and orphaned shards.
   const keepsNothing = isTight || (bytesMax === 0 && holds.hasKept);
   if (keepsNothing || keptBytes > bytesMax) {
     const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);

@@ -43,7 +43,7 @@ export async function finishBucketDeletions(
   }
 }
 
-/** Unblocks a bucket's writes after an aborted deletion. A later deletion's fences stay. */
+/** Unblocks a bucket's writes after an aborted deletion, unless a newer deletion blocks them. */
 function liftFences(context: CuratorContext, bucket: BucketRecord): Promise<void> {
   const { metadata, signal } = context;
   const fence = { bucketId: bucket.bucketId, isFenced: false, mark: bucket.deletionMark };
@@ -68,7 +68,7 @@ async function finishDeletion(context: CuratorContext, bucket: BucketRecord): Pr
     contents.push({ group, ...(await metadata.index(group, 'FenceBucket', fence, { signal })) });
   }
   if (contents.some(({ hasVersions }) => hasVersions)) {
-    // Clear the deletion mark first, so that nobody can remove the bucket once it is unfenced.
+    // Cancel the deletion before unblocking writes, or a bucket with new data could be removed.
     const takeBack = { name, bucketId, isDeleting: false as const, mark };
     await metadata.root('MarkBucketDeleting', takeBack, { signal });
     await liftFences(context, bucket);

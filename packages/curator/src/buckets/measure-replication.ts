@@ -23,7 +23,7 @@ const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Cache of replication backlogs that are empty, valid until the bucket's next event. */
+/** Caches each bucket's empty replication backlog until its event logs grow past `ends`. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
 /** Reads each bucket's replication backlog. Idle buckets are served from a cache. */
@@ -56,7 +56,8 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
     const isSettled = backlog.rules.every(
       ({ pendingVersions, failed }) => pendingVersions + sumOf(Object.values(failed)) === 0,
     );
-    // An event log without a consumer records no changes, so it could not invalidate the cache.
+    // Cache the backlog only if every index group has an event log for the bucket, because only a
+    // log's growth invalidates the cache.
     if (isSettled && !ends.includes(undefined)) settled.set(bucket, { ends: ends.join(), backlog });
     found.push({ bucket: name, backlog });
   }

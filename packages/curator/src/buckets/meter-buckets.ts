@@ -6,7 +6,7 @@ import type { CuratorContext } from '../curator-context';
 
 const BUCKETS_IN_PARALLEL = 8;
 
-/** Starts the usage counters of new buckets. */
+/** Starts usage metering for each bucket that this job has not handled yet. */
 export async function meterBuckets(
   context: CuratorContext,
   schedule: BucketSchedule,

@@ -75,7 +75,7 @@ async function requestCopies(
   const task = schedulerOf(context.clock).background(bucket.owner, context.signal);
   const choose = (head: VersionHead) => task.run(() => CHOICES[scan.purpose](bucket, head));
   const job = { context, bucket, choose };
-  // A key that spans pages is handled on its last page, when its oldest version is known.
+  // If a key's versions continue on the next page, defer the key: its oldest version goes first.
   const byKey = groupBy(page.versions, ({ key }) => key);
   if (!page.isKeyComplete) byKey.delete(page.versions.at(-1)?.key ?? '');
   const sums = await mapLimited([...byKey], KEYS_IN_PARALLEL, ([key, versions]) =>

@@ -29,7 +29,7 @@ export async function collectGarbage(
   ages = new GarbageAges(),
 ): Promise<void> {
   partial.invalidate(context.view.map());
-  // A split index group has a new name. Its garbage must not count under both names.
+  // A split renames an index group. Drop the old name's garbage total, or it would count twice.
   context.holds.forgetGarbage(indexGroups(context));
   await forEachIndexGroup(context, (indexGroup) =>
     collectGroup(context, indexGroup, partial, ages),
@@ -49,7 +49,8 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // The leader's cursor must not pass other curators' entries: they may exit before finishing.
+    // The leader also deletes blobs assigned to other curators. Its cursor advances past their
+    // entries, which would be left behind if one of those curators exited.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );

@@ -21,7 +21,7 @@ interface Candidate {
   readonly sinceMs: number;
 }
 
-/** Old unreferenced blobs, with when a scan first saw each. Forgetting one delays its deletion. */
+/** Tracks how long blobs have been seen unreferenced. Losing an entry only delays a deletion. */
 export class OrphanCandidates {
   readonly #seen = new Map<string, Candidate>();
 
@@ -43,8 +43,8 @@ export class OrphanCandidates {
 }
 
 /**
- * Runs the due orphan scans. An incremental scan checks each blob once it is old enough. A slow
- * full scan finds the rest: shards on disks that returned later, and a former curator's candidates.
+ * Runs the due scans for unreferenced blobs. An incremental scan checks each blob once. A rarer
+ * full scan finds what that missed because a disk was offline or another curator took over.
  */
 export async function findOrphans(
   context: CuratorContext,

@@ -27,8 +27,8 @@ interface Visit {
 }
 
 /**
- * Finds stray shards: those on a disk without a slot in their placement group. Queries each disk
- * hourly and after its node restarts. A shorter `orphanIntervalMs` shortens all intervals.
+ * Finds stray shards: those on a disk that is not assigned to their placement group. Queries each
+ * disk hourly and after its node restarts. A shorter `orphanIntervalMs` shortens all intervals.
  */
 export class StraySearch {
   readonly #disks = new Map<DiskId, Visit & { readonly groups: ReadonlyMap<number, Visit> }>();
@@ -111,7 +111,7 @@ export async function collectStrays(
 ): Promise<void> {
   for await (const all of listGroup(context, group, [diskId])) {
     if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
-    // While deletion is on hold, only shards missing from their assigned disk need any work.
+    // While strays may not be deleted, handle only those to be copied to their assigned disk.
     const page = areStraysHeld(context, group)
       ? await missingOnSlotDisks(context, group, all)
       : all;
@@ -120,9 +120,8 @@ export async function collectStrays(
 }
 
 /**
- * Deletes the shards of a placement group that is absent from the cluster map. A group is removed
- * once its slots' disks are empty, but other disks may still hold its strays. It may also be newer
- * than the view, or from a history that a recovery discarded, so only dead blobs are deleted.
+ * Deletes a disk's shards of a placement group that is absent from the cluster map. Only dead blobs
+ * are deleted, because the group may be newer than our map, or forgotten by a disaster recovery.
  */
 async function collectLeftovers(
   context: CuratorContext,
@@ -135,7 +134,7 @@ async function collectLeftovers(
     const resolved = await throttle.run(() => resolveBlobs(context, page), signal);
     for (const { blob, found } of await deadBlobs(context, page, resolved)) {
       if (view.map().groups.has(pgId)) return;
-      // Throw instead of returning, so that the disk is visited again.
+      // Deletion is on hold. Throw rather than return, so that this disk is retried later.
       if (areLeftoversHeld(context, pgId)) throw new StoreError('UNAVAILABLE', { pgId });
       for (const { shardIndex } of found)
         await deleteStray(context, diskId, blob.blobId, shardIndex);
@@ -184,8 +183,8 @@ async function collectPage(
   { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
-  // Stop only after copying: a metadata restore puts deletion on hold, but may also assign slots
-  // back to former disks that lack the shards.
+  // Check the deletion hold only after misplaced shards were copied back. A metadata restore sets
+  // the hold, but also needs the copying: it may assign shard slots to disks that lack the shards.
   if (areStraysHeld(context, group)) return;
   const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {
@@ -199,8 +198,7 @@ async function collectPage(
       });
   });
   for (const { blobId, shardIndex } of strays) {
-    // The verdicts hold only for the placement that was checked. If a shard slot has moved back to
-    // this disk, the disk needs its shards again.
+    // Stop if the placement has changed since the check: this disk may need its shards again.
     if (!isCurrent(context, group)) return;
     await deleteStray(context, diskId, blobId, shardIndex);
   }

@@ -4,10 +4,10 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** Most time samples kept per garbage queue. Dropping one only delays deletions. */
+/** Maximum `Watermark` records per garbage queue. Dropping one only delays deletions. */
 const WATERMARKS_MAX = 32;
 
-/** Records that all garbage entries up to `lastId` existed at one instant, read on two clocks. */
+/** A time, by our clock and the leader's, when all garbage entries up to `lastId` existed. */
 interface Watermark {
   readonly lastId: string;
   readonly monotonicMs: number;
@@ -21,7 +21,7 @@ interface Watermark {
 export class GarbageAges {
   readonly #watermarks = new Map<string, readonly Watermark[]>();
 
-  /** Returns the leading entries whose grace period has passed, with a corrected `createdMs`. */
+  /** Returns the prefix of `entries` past the grace period. Corrects a future-dated `createdMs`. */
   async due(
     context: CuratorContext,
     group: string,

@@ -2,7 +2,7 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-/** Size limit of the partial-deletion cache: 50 million consecutive entries in about 30 MiB. */
+/** Maximum bitmaps in `PartialDeletions`. They cover 50 million garbage entries in about 30 MiB. */
 const BITMAPS_MAX = 200_000;
 
 /**
@@ -11,7 +11,7 @@ const BITMAPS_MAX = 200_000;
  * entry only repeats its deletion.
  */
 export class PartialDeletions {
-  /** One bitmap for each 256 consecutive ids of an index group. */
+  /** The cached garbage entries, as one bitmap per index group and 256 consecutive entry ids. */
   readonly #bitmaps = new Map<string, bigint>();
   readonly #awaited = new Set<DiskId>();
 

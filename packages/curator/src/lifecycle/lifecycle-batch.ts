@@ -79,7 +79,7 @@ export class LifecycleBatch implements LifecycleJob {
   };
 
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
-    // Our cached time may predate the scan's start. Use the later, or we could evaluate yesterday.
+    // `trustedMs` is cached and may still be yesterday, so advance it to the scan's start time.
     const trustedMs = context.trustedNowMs();
     const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
     const planned = await this.#task.collect(this.#planner.plan(page, nowMs));
@@ -167,7 +167,7 @@ export class LifecycleBatch implements LifecycleJob {
     }
   }
 
-  /** Runs one action. Returns `kind` on success, `overtaken` if it lost a race, or `failed`. */
+  /** Runs a lifecycle action. Returns `kind` on success, 'overtaken' if obsolete, or 'failed'. */
   async #attempt(kind: string, key: string, act: () => Promise<unknown>): Promise<string> {
     const { throttle, logger, signal } = this.#context;
     try {

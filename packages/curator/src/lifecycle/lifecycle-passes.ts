@@ -26,7 +26,7 @@ const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
 /** Retry delay of an incomplete lifecycle pass, as a fraction of how long its work is overdue. */
 const RETRY_SHARE = 0.25;
-/** Maximum buckets per account that get lifecycle passes beyond the daily one. */
+/** Most buckets per account whose new lifecycle rules run more often than daily. */
 const TRIALS_MAX = 32;
 
 /**
@@ -57,14 +57,14 @@ export class LifecyclePasses {
   /** Returns one job partition for each bucket of this curator that has lifecycle work due. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
-    // After a forward clock jump, actions still use the earlier, trusted time. A pass would then
-    // skip the new day's actions, yet count as that day's pass.
+    // Run no pass until a forward clock jump is trusted. Lifecycle actions still use the time
+    // before the jump, so the pass would skip the new day's actions, yet count as that day's pass.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
     // Partition by 256 id suffixes, because tracking an owner per bucket would be expensive.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;
-      // Another curator owns the bucket now, and our stale gauge would keep an alert firing.
+      // Remove our lag gauge for a bucket that another curator took over, or it keeps alerting.
       if (this.#measured.delete(bucket.name))
         metrics.lifecycle.lagSeconds.remove({ bucket: bucket.name });
       return false;
@@ -86,13 +86,14 @@ export class LifecyclePasses {
   }
 }
 
-/** An account's buckets with the newest lifecycle rules, which run more often than daily (L3). */
+/** Picks an account's buckets with the newest lifecycle rules, to scan them more often (L3). */
 class Trials {
   #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
 
   /**
-   * Returns from when a bucket may run lifecycle more often than daily; Infinity if `TRIALS_MAX`
-   * buckets have newer rules. A new entry waits briefly, as a new curator has not seen all buckets.
+   * Returns when a bucket may start running lifecycle more often than daily; Infinity unless its
+   * rules are among the `TRIALS_MAX` newest. A bucket seen for the first time waits briefly,
+   * because a curator that has just started may yet find buckets with newer rules.
    */
   fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
     const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;

@@ -24,7 +24,7 @@ type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** When each index group's scan must restart. It takes effect at the start of a run. */
+  /** By index group, the time after which the next run rescans inline bodies from the start. */
   readonly #rewindMs = new Map<string, number>();
 
   /**
@@ -37,7 +37,7 @@ export class OldBodies {
     while (await this.#moveRound(context, failed, round)) round += 1;
   }
 
-  /** Moves one page of inline bodies per index group to the disks. Returns true if more remain. */
+  /** Moves one batch of inline bodies per index group into blobs. Returns true if more remain. */
   async #moveRound(context: CuratorContext, failed: Set<string>, round: number): Promise<boolean> {
     const { view, share, clock, logger, signal } = context;
     let hasMore = false;
@@ -85,7 +85,7 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      // `strict` needs multi-zone placement groups, which a cluster in its first zone lacks.
+      // A cluster that still awaits its other zones cannot satisfy the `strict` policy.
       outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,

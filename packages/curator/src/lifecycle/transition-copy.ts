@@ -54,7 +54,7 @@ export async function transitionCopy(
   if (body.blobs.every(isInPlace)) return null;
   const options = { ...placement, signal };
   if (encryption === undefined) return rewriteBody(dataPath, body, options);
-  // Only plaintext compresses, and the curator uses no tenant's key, so only SSE-S3 is decrypted.
+  // Changing the compression needs the plaintext, and the curator may decrypt only SSE-S3.
   if (encryption.mode === 'SSE-S3' && (isCompressed || hasPackedStream)) {
     return rewriteBody(
       (await keys.open({ bucket, key }, encryption)).over(dataPath),

@@ -57,8 +57,8 @@ export async function backfillGroup(
     });
   }
   if (unverified === 0 && unfenced.size > 0) await deferFence(context, pgId);
-  // The result is valid only for this move. If the slot moved elsewhere and back meanwhile, the
-  // collector may have deleted the target's shards as strays.
+  // Retry if the placement group changed meanwhile. If the backfill had another target for a while,
+  // garbage collection may have deleted the shards copied to this one.
   if (unverified > 0 || context.view.map().groups.get(pgId) !== group) {
     context.logger.info({ pgId, slot, unverified }, 'cannot finish moving a slot yet; will retry');
     return unverified;
@@ -85,7 +85,7 @@ async function backfillPage(
   const isResolvable = ({ blob }: ListedBlob): boolean =>
     !unfenced.has(indexGroupOfBlob(context, blob.blobId));
   const resolved = await resolveBlobs(context, page.filter(isResolvable));
-  // The remains of an aborted write cannot be rebuilt, and must not block the move.
+  // Skip leftover shards of aborted writes: they cannot be rebuilt, and would block the backfill.
   const wanted = page.filter((listed) =>
     isResolvable(listed)
       ? !isUnreferenced(resolved, listed.blob.blobId)
@@ -102,11 +102,11 @@ async function backfillPage(
     const shape = resolved.get(blob.blobId)?.blob ?? blob;
     const target = { shardIndex: slot, diskId: targetDiskId };
     try {
-      // A copy reads one shard instead of k. If it fails, `rebuildShards` decodes the shard. It
-      // verifies both.
+      // Try a plain copy first, which reads one shard instead of k. `rebuildShards` then verifies
+      // the copy, and reconstructs the shard if the copy failed.
       const from = present.has(slot) ? (group.slots[slot] ?? null) : null;
       if (from !== null) await copyShard(context, shape, { from, target });
-      // A lost blob's surviving shard is copied but not rebuilt. A disk may return with the rest.
+      // A lost blob has too few shards to rebuild. The copy above is kept in case a disk returns.
       if (lost.has(blob.blobId)) return true;
       return (await rebuildShards(context, shape, group, [target])).has(slot);
     } catch (error) {

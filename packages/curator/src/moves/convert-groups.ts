@@ -74,8 +74,8 @@ export class Conversion {
   }
 
   /**
-   * The creation times of the blobs to list. Once a placement group is converted, only late commits
-   * matter, so this skips the old shards, which backups may retain for weeks.
+   * Returns the range of blob creation times to list. In a placement group that is already
+   * re-encoded, only recent blobs can need work, so this skips old shards retained for backups.
    */
   #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
     const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;

@@ -1,7 +1,7 @@
 /**
- * A backfill fences its placement group: index groups then reject commits made with an older map. A
- * rebuild does not wait for a leaderless index group, which may thus later commit a blob that the
- * backfill never saw. So its fence is set later, and a comparison of the disks finds such blobs.
+ * A backfill fences off writers with an outdated cluster map, by telling each index group to reject
+ * their commits. A rebuild skips leaderless index groups, which may later commit blobs that it
+ * missed. This module fences those index groups afterwards, and finds the missing shards.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
@@ -14,13 +14,17 @@ import { fenceLateWriters } from '../shards/fence-group';
 /** Pending placement group fences by `pgId`, with the map version at the end of the backfill. */
 const DEFERRED_FENCE: DocumentKind<number> = 'deferred-fence';
 
-/** Records that stale writers must still be fenced off. Call before the slot switches disks. */
+/** Notes that commits from stale maps must be fenced later. Call before the backfill finishes. */
 export async function deferFence(context: CuratorContext, pgId: number): Promise<void> {
   const { version } = context.view.map();
   await new Documents(context, DEFERRED_FENCE).update(String(pgId), () => version);
 }
 
-/** Fences stale writers where a backfill could not. @throws StoreError if an index group is down */
+/**
+ * Runs `fenceLateWriters` for placement groups whose backfill ended while an index group was down.
+ *
+ * @throws StoreError if an index group is still down
+ */
 export async function settleDeferredFences(context: CuratorContext): Promise<void> {
   const deferred = new Documents(context, DEFERRED_FENCE);
   for (const [name, version] of deferred.all()) {

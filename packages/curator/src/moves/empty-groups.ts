@@ -78,8 +78,8 @@ export async function moveBlobsOut(
 type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
- * Marks a placement group from the cluster's single-zone phase as emptied once no live blob
- * remains, so it no longer limits fault tolerance. It stays until its garbage is collected.
+ * Marks a placement group created while the cluster had one zone as emptied, once it has no live
+ * blobs. It then no longer limits fault tolerance, but exists until its garbage is collected.
  */
 async function confirmEmptied(
   context: CuratorContext,

@@ -9,7 +9,7 @@ import type { RetrySchedule } from '../schedules/retry-schedule';
 import { moveBlob, targetGroup } from '../shards/move-blob';
 
 const COPIES_IN_PARALLEL = 8;
-/** Pause after an outbox page in which no blob could move. A zone may be missing for months. */
+/** Pause after a page of blobs of which none could move, to limit load in a long zone outage. */
 const FRUITLESS_PAGE_PAUSE_MS = 200;
 
 /** Moves blobs that were written during an outage into full-width placement groups. */

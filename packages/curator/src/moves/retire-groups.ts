@@ -12,8 +12,8 @@ import { disksOfGroup, readableDisks } from '../shards/group-listing';
 import { reportUnlistedBlobs } from './unlisted-blobs';
 
 /**
- * Recheck interval of a sealed placement group, as a fraction of its minimum age. During a profile
- * change, thousands can wait for weeks.
+ * How often a sealed placement group is rechecked for removal, as a fraction of the time that it
+ * must stay sealed. During a profile change, thousands of groups can await removal for weeks.
  */
 const RECHECK_SHARE = 1 / 100;
 
@@ -37,8 +37,8 @@ export class SealedGroups {
     const { sealedAgeMinMs, leavingAgeMinMs } = context.settings;
     return [...groups.values()].filter((group) => {
       if (group.backfill !== null || !isRemovable(map, group)) return false;
-      // A shorter time is enough for one-zone groups: a gateway never acknowledges a write to such
-      // a group when it knows that the group is being emptied.
+      // A one-zone placement group need not stay sealed as long: a gateway stops acknowledging
+      // writes to it as soon as it learns that the group is being emptied.
       const ageMinMs = group.zone === undefined ? sealedAgeMinMs : leavingAgeMinMs;
       const entry = getOrAdd(this.#due, group.pgId, () => ({ group, dueMs: nowMs + ageMinMs }));
       if (nowMs <= entry.dueMs) return false;
@@ -70,11 +70,10 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
 }
 
 /**
- * Tells whether the group has no shards left. An unreachable disk may return with shards, so the
- * group normally waits until backfill has moved that slot. A one-zone group may have no other disk
- * for the slot. There, up to k disks that will not return may be missing: a write with only k
- * shards is never acknowledged, so every acknowledged blob also has a shard on another disk. This
- * does not hold for a group with a single disk.
+ * True if the placement group has no shards left. Normally all its disks must be readable, since an
+ * unreachable one may return with shards. A one-zone group may have no spare disk to backfill to,
+ * so up to k of its disks may be permanently gone. That is safe unless it has only one disk: every
+ * acknowledged blob has more than k shards, so a readable disk would list it.
  */
 async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<boolean> {
   const map = context.view.map();
@@ -94,9 +93,9 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
 }
 
 /**
- * True if an emptied placement group may be removed with garbage left, because it has a fenced
- * disk. That disk cannot delete, and would stay in the cluster as long as backups hold the garbage.
- * Stray collection cleans the other disks, and respects the same holds.
+ * True if an emptied placement group has a fenced disk, and so may be removed before its garbage
+ * shards are deleted. A fenced disk cannot delete, and waiting would keep it in the cluster while
+ * backups need those shards. Stray shard collection cleans the other disks, respecting backups.
  */
 function mayLeaveGarbage({ disks }: ClusterMap, { interim, slots }: PlacementGroup): boolean {
   return interim === 'emptied' && slots.some((diskId) => disks.get(diskId)?.state === 'fenced');

@@ -40,8 +40,8 @@ export async function reportUnlistedBlobs(
 }
 
 /**
- * True if disk listings may omit blobs: the placement group has one disk, or all its readable disks
- * are fenced. Otherwise a healthy disk lists the same blobs, which saves a metadata scan.
+ * True if listing a placement group's disks may miss blobs, so that the metadata must be scanned
+ * instead. That is so when the group has a single disk, or all its readable disks are fenced.
  */
 function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
   const readable = readableDisks(map, slots);

@@ -1,8 +1,8 @@
 import type { GroupCheck } from '@azimuth/records';
 
 /**
- * The index groups that were unavailable at the last scan for repair work, and the placement group
- * checks that wait only for them. Those stay due, but are not rerun until the outage changes.
+ * Tracks the index groups that were unavailable at the last scan for repair work. A placement group
+ * check that is blocked only by them stays due, but is not retried until that set changes.
  */
 export class IndexOutage {
   readonly groups: readonly string[];

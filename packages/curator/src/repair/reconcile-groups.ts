@@ -12,17 +12,17 @@ import type { ShardDigest } from '../storage-control';
 import { findMissingShards } from './find-missing-shards';
 
 const GROUPS_IN_PARALLEL = 8;
-/** Most shards hashed at once to compare disks. A range that differs is narrowed, then listed. */
+/** Maximum number of shards covered by one digest when the contents of disks are compared. */
 const DIGEST_SHARDS_MAX = 16_384;
 const DIGEST_SHARDS_MIN = 256;
 const NARROWING = 8;
 
 /**
- * Anti-entropy: finds missing shards in a returned disk's placement groups, and periodically in all
- * groups. It compares per-disk digests, and lists only the ranges that differ.
+ * Anti-entropy: finds missing shards by comparing per-disk digests and listing the ranges that
+ * differ. Checks a disk's placement groups when it comes back online, and all groups periodically.
  *
- * @param periodic throttles the search for due periodic checks, which makes the root Raft group
- *   read all checks. Any bucket change wakes this job.
+ * @param periodic rate-limits the expensive query for due periodic checks, because this job wakes
+ *   on every bucket change
  */
 export async function reconcileGroups(
   context: CuratorContext,

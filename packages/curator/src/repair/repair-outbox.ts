@@ -34,11 +34,9 @@ interface QueuedEntry extends OutboxEntry {
 }
 
 /**
- * Processes the repair outboxes of all index groups. Rebuilds the shards of an entry, and
- * acknowledges the entry only when every listed shard is proven intact on the disk of its slot
- * (R3). Shards on unreachable disks wait. Blobs with the highest risk in the whole cluster come
- * first. Entries that failed before, for example all shards on a node that hangs, only get a
- * limited part of the work.
+ * Rebuilds the shards queued in the repair outboxes of all index groups, most endangered blobs
+ * first. An entry is acknowledged only when all its shards are verified on their assigned disks
+ * (R3). Shards on unreachable disks wait, and retries get only a limited share of each round.
  */
 export async function repairOutbox(
   context: CuratorContext,
@@ -61,7 +59,7 @@ export async function repairOutbox(
       if (clock.monotonicMs() > endMs) return;
     }
   }
-  // The repairs left mostly need a disk to return, so sleep until the cluster map changes.
+  // Most remaining repairs wait for a disk that is down, so sleep until the cluster map changes.
   const restMs = Math.min(paidMs - clock.monotonicMs(), REST_MS_MAX);
   if (restMs >= REST_MS_MIN && fresh.droppedLevel === null && view.map().version === version)
     await view.waitForChange(restMs, signal);

@@ -84,8 +84,8 @@ export class RepairProgress {
   }
 
   /**
-   * Clamps the shard verification's times after a backward clock step. A finished one gets start
-   * time 0, so that it is not mistaken for the response to a new verification request.
+   * Clamps the times of the shard verification run after a backward clock step. A finished run gets
+   * start time 0, or it would seem to satisfy verification requests made after it.
    */
   clampVerification(nowMs: number): void {
     const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
@@ -131,7 +131,8 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // Our cached clock may lag, and the requester ignores runs that started before its request.
+      // Our clock may lag, but a start before `requestedMs` would make the requester ignore the
+      // run.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,
@@ -142,7 +143,6 @@ export class RepairProgress {
     };
   }
 
-  /** Adds one verified page's counts to the running verification. */
   counted(count: Pick<Verification, 'blobs' | 'shards' | 'shardsMissing'>): void {
     const { blobs = 0, shards = 0, shardsMissing = 0 } = this.#verification ?? {};
     this.#patchVerification({

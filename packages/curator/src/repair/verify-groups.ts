@@ -22,7 +22,7 @@ const VERIFY_SHARDS_MAX = 200;
 const GROUPS_IN_PARALLEL = 4;
 /** Corrupt-shard findings to fetch per disk: as many as a disk stores. */
 const FINDINGS_MAX = 10_000;
-/** How far a gateway's clock, and so a blob id, can be ahead. Beyond it, signatures fail. */
+/** Maximum skew of a gateway's clock, which dates blob ids. With more, S3 signatures fail. */
 const GATEWAY_SKEW_MS = 15 * 60_000;
 
 /**

@@ -86,7 +86,7 @@ async function expireBucket(
       () => metadata.index(group, 'ExpireVersions', { bucketId, windowMs, versions }, { signal }),
       signal,
     );
-    // Due versions did not expire, so the index group's clock lags ours. Retry in the next run.
+    // If nothing expired, the index group's clock is behind ours, so wait for the next run.
     if (expired.versions === 0) return false;
   }
   return true;

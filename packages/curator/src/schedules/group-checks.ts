@@ -82,8 +82,8 @@ export function dueChecks(
 }
 
 /**
- * Runs a pass for each check. A failed pass does not stop the others; its error is thrown at the
- * end. A check stays due if it is newer than our cluster map, or is retriggered during its pass.
+ * Runs each placement group check. A failure does not stop the others, and is thrown at the end. A
+ * check stays due if it needs a newer cluster map than ours, or is requested again while it runs.
  */
 export async function runChecks(
   context: CuratorContext,

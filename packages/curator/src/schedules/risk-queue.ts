@@ -17,12 +17,12 @@ export class RiskQueue<Item> {
     this.#ageOf = ageOf;
   }
 
-  /** The lowest risk level of any item evicted from the full queue, or null if none was. */
+  /** The most urgent (lowest) level of any item evicted from the full queue; null if none was. */
   get droppedLevel(): number | null {
     return this.#droppedLevel;
   }
 
-  /** Add the items of each level roughly in order of age, oldest first. */
+  /** Queues an item. Callers should add the items of each urgency `level` roughly oldest first. */
   add(item: Item, level: number): void {
     getOrAdd(this.#levels, level, () => []).push(item);
     this.#size += 1;

@@ -43,7 +43,6 @@ async function readBlob(
   sink: (bytes: Uint8Array) => Promise<void>,
 ): Promise<void> {
   const layout = stripeLayout(blob.sizeBytes, blob.profile, blob.blockBytes);
-  // Decode a whole number of blocks at a time, and at least one.
   const windowBytesMax = Math.max(1, Math.floor(WINDOW_BYTES / blob.blockBytes)) * blob.blockBytes;
   const wanted = Array.from({ length: blob.profile.k }, (_, shardIndex) => shardIndex);
   const plan = { sources, wanted, windowBytesMax };

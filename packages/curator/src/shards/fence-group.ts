@@ -8,9 +8,9 @@ import type { CuratorContext } from '../curator-context';
 const WATCH_SPREAD_MS = 1_000;
 
 /**
- * Fences a placement group: blocks commits from writers with an older cluster map, so that a
- * following scan sees all blobs that matter. Earlier commits are referenced and durable. Later ones
- * report the moving slot's shard as missing, and a group being emptied gets no new blobs.
+ * Blocks commits to a placement group from writers with an outdated cluster map, so that a scan
+ * that follows misses no blob. Up-to-date writers need no scan: they report the shard of a slot in
+ * backfill as missing, and do not write to a placement group that is being emptied.
  *
  * @param options.isPartialAllowed skips the index groups that fail, instead of throwing their error
  * @returns the index groups that were skipped

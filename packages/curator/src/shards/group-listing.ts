@@ -9,7 +9,7 @@ import type { CuratorContext } from '../curator-context';
 import type { BlobShape } from './blob-shards';
 
 const LIST_PAGE_SHARDS = 500;
-/** Initial page size when listing a bounded span. It doubles, so a short span over-reads little. */
+/** First page size when listing the shards of a time span. It doubles with each page. */
 const FIRST_PAGE_SHARDS = 8;
 
 /** The blobs that were created in [fromMs, untilMs). */
@@ -121,7 +121,6 @@ function takeBlob(group: GroupSlots, lists: readonly DiskList[], blobId: BlobId)
   return { blob, present, found };
 }
 
-/** Opens a cursor over a placement group's shards on one disk. */
 function listDisk(context: CuratorContext, pgId: number, diskId: DiskId, span: BlobSpan): DiskList {
   let limit = span.untilMs < BLOB_TIME_END_MS ? FIRST_PAGE_SHARDS : LIST_PAGE_SHARDS;
   const read = async (afterBlobId: BlobId | null) => {

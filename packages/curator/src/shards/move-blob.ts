@@ -73,8 +73,8 @@ export async function moveBlob(
   try {
     await copyBlob(context, { blob: old, group: oldGroup }, { blob, group });
     mapVersion = context.view.map().version;
-    // If a slot moved during the copy, a shard may be on the old disk, where no reader looks. The
-    // copy replaces the blob, so it must be complete.
+    // Give up if the placement group changed during the copy: a shard may be on a disk that has
+    // left the group, and an incomplete copy must not replace the original blob.
     if (context.view.map().groups.get(group.pgId) !== group) {
       throw new StoreError('UNAVAILABLE', { pgId: group.pgId, reason: 'the group has changed' });
     }

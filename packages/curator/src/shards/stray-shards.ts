@@ -15,7 +15,6 @@ import { reportMissing } from './report-missing';
 /** Shards per verification call. The node must read them all within the call's timeout. */
 export const VERIFY_SHARDS_MAX = 32;
 
-/** A page of the blobs that one disk lists. */
 export interface DiskPage {
   readonly diskId: DiskId;
   readonly page: readonly ListedBlob[];

@@ -96,7 +96,6 @@ class Search<State, Input, Output> {
     let state = this.#model.initial;
     let entry = this.#head.next;
     while (this.#returnsLeft > 0) {
-      // The list cannot be empty while returns are left.
       if (entry?.kind === 'call') {
         const { input, output } = this.#operation(entry);
         const after = this.#model.step(state, input, output);

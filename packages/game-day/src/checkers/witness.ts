@@ -57,7 +57,7 @@ function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>
       returned += 1;
     }
     const point = pointOf(operation);
-    // Two queries may have the same position, but each command has its own entry.
+    // An equal log position is a violation only for commands: two queries can share a position.
     const isCommand = operation.position?.kind === 'command';
     if (latest > point || (isCommand && latest === point)) misplaced.push(operation);
   }
@@ -80,8 +80,7 @@ interface Configuration<State> {
  * Replays the operations of one key in log order. The model must give the same responses.
  *
  * An operation without a log position may take effect at any time between its call and its return.
- * Without a response, it may take effect at any time after its call, or never. The time is linear
- * in the other operations.
+ * Without a response, it may take effect at any time after its call, or never.
  */
 export function replayInLogOrder<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,

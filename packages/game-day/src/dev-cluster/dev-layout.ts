@@ -48,7 +48,6 @@ export interface DevNode {
 export const ADDABLE_ROLES = ['metadata', 'storage'] as const satisfies readonly DevRole[];
 export type AddableRole = (typeof ADDABLE_ROLES)[number];
 
-/** One `azimuth server` of a region. */
 export interface DevServer {
   /** The server's name in the cluster, which also names its data directory. */
   readonly name: string;
@@ -133,10 +132,8 @@ export interface DevGatewaySettings {
   readonly refusePresignedV2?: boolean;
 }
 
-/** The input for all configuration files of one region. */
 export interface DevRegionPlan extends RootCredentials {
   readonly name: string;
-  /** The other regions of the development cluster. */
   readonly otherRegions: readonly string[];
   /** The region's directory, with a subdirectory for each server and each disk. */
   readonly directory: string;
@@ -162,7 +159,6 @@ export interface DevRegionPlan extends RootCredentials {
   readonly portOf: (nodeId: string) => number;
   /** Settings by role and key. They are applied last. */
   readonly overrides: Readonly<Partial<Record<DevRole, Readonly<Record<string, unknown>>>>>;
-  /** The address that a node listens on. */
   readonly hostOf: (nodeId: string) => string;
   /** Maps peer addresses to the link proxies that a node must dial instead. */
   readonly addressMapOf: (nodeId: string) => Readonly<Record<string, string>>;

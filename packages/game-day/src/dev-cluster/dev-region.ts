@@ -79,7 +79,6 @@ export class DevRegion {
   readonly name: string;
   readonly #options: DevRegionOptions;
   #plan: DevRegionPlan;
-  /** The server processes, by server name. */
   readonly #processes = new Map<string, DevProcess>();
   readonly #links: RegionLinks | null;
   readonly #loadBalancers: TcpProxy[] = [];
@@ -116,7 +115,6 @@ export class DevRegion {
       hostOf: (nodeId) => links?.hostOf?.(nodeId) ?? LOOPBACK,
       addressMapOf: (nodeId) => links?.addressMapOf?.(nodeId) ?? {},
     };
-    // Remove the faults of an earlier start.
     rmSync(join(directory, 'faults'), { recursive: true, force: true });
     if (plan.withFaults) mkdirSync(join(directory, 'faults'));
     return new DevRegion(options, plan, links);
@@ -162,7 +160,6 @@ export class DevRegion {
     for (const process of this.#processesOf(this.#nodesOf('gateway'))) process.reload();
   }
 
-  /** This region as a target of the failover proxy. */
   get failoverTarget(): FailoverTarget {
     const gateways = () =>
       this.#processesOf(this.#nodesOf('gateway')).map(({ adminUrl }) => adminUrl);
@@ -276,7 +273,7 @@ export class DevRegion {
     if (wasReady) await this.#waitReady(nodes);
   }
 
-  /** Starts stopped nodes. Stateless ones rejoin their zone's server if it starts with them. */
+  /** Starts stopped nodes. Nodes split off their zone's server rejoin it if it starts too. */
   async #startNodes(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const stateOf = (node: DevNode) => this.#processOf(serverOf(this.#plan, node)).state;
     const stopped = nodes.filter((node) => stateOf(node) === 'stopped');
@@ -349,7 +346,7 @@ export class DevRegion {
         rewriteJson(adminFile, config, 0o600);
       for (const lost of lostDirectories(config)) {
         const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
-        // If `declare-lost` fails, the server reports the missing directory at startup.
+        // Ignore a failure: the server then reports the missing directory itself when it starts.
         await promisify(execFile)(process.execPath, args, { env }).catch(() => undefined);
       }
       if (!this.#isStopping) child.start();

@@ -64,7 +64,7 @@ export function openRegionState(
     clusterSecret: random.bytes(32).toString('hex'),
     rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
     shape,
-    // A stored state without this flag is from release 1.0, where each storage node ran alone.
+    // A state file of release 1.0 lacks this flag. That release ran one server per storage node.
     hasStorageServers: kept !== undefined || requested.separatesRoles || needsStorageServers(shape),
     isFormed: false,
     added: [],

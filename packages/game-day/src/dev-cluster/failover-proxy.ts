@@ -28,7 +28,7 @@ export class RegionChoice {
     return this.#current;
   }
 
-  /** Takes the health of each region. Returns true when the choice changes. */
+  /** Records one health probe of each region. Returns true if clients must switch regions. */
   note(seen: readonly RegionHealth[]): boolean {
     const own = seen[this.#current];
     this.#failedProbes = own === 'unresponsive' ? this.#failedProbes + 1 : 0;

@@ -20,7 +20,7 @@ export interface KeyInUse {
   readonly versions: { readonly versionId: string; readonly etag: string }[];
 }
 
-/** The few keys that all clients share. Each is replaced before its history gets too long. */
+/** The object keys that all clients share. Each is retired while its history is cheap to check. */
 export class KeysInUse {
   readonly #prefix: string;
   readonly #limits: KeyLimits;

@@ -16,7 +16,6 @@ export interface RequestContext {
   readonly random: Random;
 }
 
-/** A response, with the call and return times of its request. */
 export interface TimedResponse {
   readonly response: S3ClientResponse;
   readonly calledAt: number;
@@ -95,7 +94,6 @@ export async function sendRead(
   return { ...timed, etag };
 }
 
-/** A write, and where its outcome is recorded. */
 interface Write<State, Input, Output> {
   readonly key: KeyInUse;
   readonly input: Input;

@@ -175,7 +175,7 @@ export class AwsChunkedSource implements ByteSource {
       // Some clients send an empty line between the trailers and their signature.
       const isSignatureToCome =
         hasTrailer && signatures !== null && this.#trailerSignatureHex === null;
-      // minio-go ends a trailer with only a line feed, and begins the next part with a line end.
+      // minio-go ends a trailer with a bare LF and adds a CRLF. That empty line is not the end.
       const isEndToCome = this.#isBareTrailer && signatures === null;
       this.#isBareTrailer = false;
       if (!isSignatureToCome && !isEndToCome) this.#state = 'done';

@@ -9,7 +9,6 @@ import type { Headers } from '@azimuth/s3-protocol';
 
 const ANY_PORT = 1;
 
-/** Where a request comes from, and whether the connection is secure. */
 export interface ClientFacts extends Pick<RequestFacts, 'sourceIp' | 'isSecure' | 'tlsVersion'> {
   readonly cipher?: string | undefined;
 }

@@ -4,10 +4,7 @@ const NAME_LENGTH_MAX = 128;
 const LOGGED_NAMES_MAX = 1_000;
 const ACCOUNT_NAMES_PER_MINUTE_MAX = 20;
 
-/**
- * Logs each unknown header name once (G-17). The log rate is limited per account, so invented names
- * at worst evict an old name, which is then logged again.
- */
+/** Logs each unknown header name once (G-17), with bounded memory and a rate limit per account. */
 export class IgnoredHeaders {
   readonly #logger: Logger;
   readonly #clock: Clock;

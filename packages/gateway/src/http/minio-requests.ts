@@ -1,6 +1,6 @@
-/** Path prefix of MinIO's health probes and admin API. See docs/from-minio.md. */
 import type { RequestHead, S3Response } from '@azimuth/s3-protocol';
 
+/** Path prefix of MinIO's health probes and admin API. See docs/from-minio.md. */
 export const MINIO_PATH = '/minio/';
 
 export interface GatewayHealth {

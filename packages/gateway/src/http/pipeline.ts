@@ -307,9 +307,8 @@ export class Pipeline {
   }
 
   /**
-   * Returns the abort controller that all requests of a connection share. They can share one
-   * because a request that ends early also ends its connection. A new controller costs as much as
-   * parsing a head.
+   * Returns the connection's abort controller, since one per request would be expensive. Sharing is
+   * safe because aborting a request also closes its connection.
    */
   #abortOf(connection: object): AbortController {
     const known = this.#aborts.get(connection);

@@ -22,7 +22,7 @@ import { atTime, parsePointInTime } from '../s3/point-in-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
-/** Operations that themselves hide a missing source key from callers who may not list it (P-3). */
+/** Exempt from `concealMissing`: copy operations hide a missing source key themselves (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
 

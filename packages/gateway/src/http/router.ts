@@ -22,7 +22,6 @@ interface Route {
   readonly required?: readonly string[];
 }
 
-/** Operation names by HTTP method. */
 type Methods = Readonly<Record<string, string>>;
 
 const getPut = (name: string): Methods => ({ GET: `Get${name}`, PUT: `Put${name}` });

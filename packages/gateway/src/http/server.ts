@@ -291,7 +291,6 @@ function refuseMalformed(
   connection: OpenConnection | undefined,
   options: ServerOptions,
 ): void {
-  // Ignore further parse errors on a connection that is already rejected.
   if (connection?.isRefused === true) return;
   // Send nothing on an unused connection: Go's pool would read it as the next request's response.
   const isUnused = socket.bytesRead === 0;

@@ -3,7 +3,6 @@ import type { EventRequest } from '@azimuth/records';
 
 /** The position in an index group's Raft log at which a command or query took effect. */
 export interface LogPosition {
-  /** Name of the command or the query. */
   readonly name: string;
   readonly group: string;
   /** The Raft log index, or null if it is unknown. */

@@ -9,7 +9,6 @@ import type { OperationContext } from './operation';
 export const PAGE_LENGTH_MAX = 1000;
 const INT32_MAX = 2_147_483_647;
 
-/** The parameters that all listings of keys share. */
 export type ListingParameters = Readonly<ReturnType<typeof parseListingParameters>>;
 
 /** Parses the query parameters common to all listings. `limitName` names the page size. */

@@ -27,7 +27,6 @@ export interface OperationContext extends DeliveryContext {
  * authentication, authorization (`iam/access/operation-access.ts`), errors, metrics and logs.
  */
 export interface Operation {
-  /** The S3 operation name, such as `PutObject`. */
   readonly name: string;
   /**
    * Size limit of the request document, for a handler that buffers one. If neither this nor

@@ -6,7 +6,6 @@ import { S3Error } from '@azimuth/s3-protocol';
 import type { PrincipalMatch } from './policy/policy-principal';
 import type { Principal } from './principals/principal';
 
-/** The resource that an action applies to. */
 export interface AccessTarget {
   /** The target bucket. Null for ListBuckets and for a bucket that does not exist yet. */
   readonly bucket: BucketRecord | null;

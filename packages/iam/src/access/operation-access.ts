@@ -12,7 +12,6 @@ import { IMPLIED } from './authorize';
 import type { Conditions } from './authorize';
 import { requestTagConditions } from './request-tags';
 
-/** One permission that an operation needs. */
 export interface RequiredAccess {
   /** The IAM action, such as `s3:GetObject`. */
   readonly action: string;
@@ -24,7 +23,6 @@ export interface RequiredAccess {
 
 type RequestDetail = Pick<RequestHead, 'headers' | 'query'>;
 
-/** The permissions that an operation needs before it runs. */
 interface OperationAccess {
   /** Permissions checked up front. Empty if the operation checks them through `request.access`. */
   readonly required: readonly RequiredAccess[];
@@ -36,7 +34,7 @@ interface OperationAccess {
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
   /** Actions that the operation may check after it has read the body. */
   readonly actionsOfBody?: readonly string[];
-  /** The tags in the headers are also condition values for writing the object. */
+  /** True if policy conditions can test the object tags in the request's headers. */
   readonly isTagged?: boolean;
 }
 

@@ -60,7 +60,7 @@ export function chooseReplicator(
 ): Replicator {
   const { accountId, kind, userName, roleName, userId, session } = caller;
   const role = snapshot.get('role', identityName(accountId, parseIamArn(arn)?.name ?? ''));
-  // `iam:PassRole` was checked for the exact ARN, so another path or spelling names no role.
+  // Require the role's exact ARN, because `iam:PassRole` was authorized for that string only.
   if (role !== null && roleArn(role) === arn) {
     const { roleName: name, roleId: entityId } = role;
     return {

@@ -19,27 +19,25 @@ export interface DecisionCondition {
 const HOLDS_FOR_ALL: DecisionCondition = {};
 
 /**
- * The permissions of a caller for one object, and the version on which they were decided. The owner
- * may give the key another ACL, other tags or another version at any time. Therefore:
+ * Authorizes a caller for one object, and remembers the version that the decision was based on. The
+ * object's ACL, tags or current version may change at any time. Therefore:
  *
- * D1 Code that looks the object up to show it must confirm the decision for the version that it
- *    found.
- * D2 Code that changes the object must send `condition` along. The metadata service refuses the
- *    change if the condition does not hold.
+ * D1 A read must call `confirm` with the version that it is about to return.
+ * D2 A write must send `condition`. The metadata service rejects it if that no longer holds.
  * D3 All permissions of a request are decided on the same version.
- * D4 When no rule asks for the version, the decision holds for every version and needs no lookup.
+ * D4 If no access rule depends on the version, the decision holds for all and needs no lookup.
  */
 export class VersionDecision {
   readonly #find: FindHead;
   readonly #checks: PermissionCheck[] = [];
-  /** The version that was decided on. Undefined until a rule needs it. */
+  /** The object version that permissions were checked against. Undefined until it is loaded. */
   #version: VersionHead | null | undefined;
 
   constructor(find: FindHead) {
     this.#find = find;
   }
 
-  /** Runs a permission check now, and again whenever `confirm` repeats the decision. */
+  /** Runs a permission check, and keeps it so that `confirm` can rerun it on another version. */
   require(check: PermissionCheck): Promise<void> | undefined {
     this.#checks.push(check);
     return check(this.#object);

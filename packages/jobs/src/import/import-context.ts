@@ -24,7 +24,6 @@ export interface ImportContext extends ObjectContext {
   readonly network: Network;
 }
 
-/** The context for importing into one bucket: both sides, the connection and the caller. */
 export interface BucketWork {
   readonly context: ImportContext;
   readonly bucket: BucketRecord;
@@ -103,7 +102,7 @@ export class SourceLinks {
   }
 
   of(record: SourceRecord): SourceLink {
-    // Each `import start` re-encrypts the secret, so the ciphertext identifies the settings.
+    // Detect new settings by the encrypted secret key, which changes with each `import start`.
     const settings = record.sealedSecretKey;
     if (this.#current?.settings === settings) return this.#current.link;
     this.close();
@@ -131,7 +130,7 @@ export function workOn(
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };
-  // With its own fair-queuing id, the import shares listing capacity with clients and operators.
+  // Listings are served round-robin by `sender`, so the import gets its own fair share.
   const caller = { principal, access, decision, signal, sender: 'import' };
   return { context, bucket, caller, there, link, remarks: new Set() };
 }

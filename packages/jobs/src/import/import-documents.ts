@@ -22,21 +22,21 @@ export interface SourceRecord {
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
   /**
-   * Digests of the imported identities after each step of the last sync, which reveal local
-   * changes, and the source's user count at that sync.
+   * The state of the last IAM sync. `digests` hash the imported identities after each step, to
+   * detect later local edits. `count` is the number of users at the source.
    */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
   /** False for a source whose ETags look like MD5 digests but are not. */
   readonly checksEtags: boolean;
-  /** True once an operator has supplied the keys that are on the drives of the source. */
+  /** True once `import verify --keys-from` has supplied object keys that listings may omit. */
   readonly hasKeyList: boolean;
   readonly finishedBuckets: readonly string[];
   /** The buckets that cannot be imported. */
   readonly notes: readonly ImportNote[];
 }
 
-/** What a pass compares. Each depth includes those before it. */
+/** How thoroughly an import pass compares versions. Each depth includes those before it. */
 export type Depth = 'listing' | 'headers' | 'bytes';
 
 /** An operator's request for a pass. */
@@ -53,12 +53,12 @@ export const NO_COUNTS = {
   bytes: 0,
   copiedVersions: 0,
   copiedBytes: 0,
-  /** Versions that were removed here, or got other attributes. */
+  /** Number of previously imported versions that the pass deleted or updated. */
   changedVersions: 0,
 };
 export type PassCounts = typeof NO_COUNTS;
 
-/** Examples of keys on which the source contradicts itself. Records of 1.0 lack the fields. */
+/** Sample keys on which the import source's responses conflict. Release 1.0 stored none. */
 export interface Disagreements {
   /** Keys that the listing of all versions omits, although a listing of each key shows it. */
   readonly omittedKeys?: readonly string[];
@@ -71,8 +71,8 @@ export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
   /**
-   * The cursor of the ListObjectsV2 cross-check that starts a requested pass; null once done. It is
-   * not a `phase`, because a 1.0 gateway would skip the keys after an unknown phase.
+   * Cursor of the ListObjectsV2 cross-check that begins a requested pass; null once done. Kept out
+   * of `phase`, because a release 1.0 gateway that sees an unknown phase skips the key scan.
    */
   readonly crossCheck?: ListCursor | null;
   /** All keys up to this one are done. */
@@ -90,7 +90,7 @@ export interface BucketImport extends Disagreements {
   readonly peakVersions: number;
   /** The latest error, and the number of consecutive failures. */
   readonly failure: { readonly reason: string; readonly count: number } | null;
-  /** For each setting: a digest of what the source had, and why it was refused here. */
+  /** Per bucket setting: a digest of the source's value and, if we rejected it, the reason. */
   readonly settings: readonly (readonly [name: string, digest: string, refusal?: string])[];
   /** Notes on the bucket settings that were not imported. */
   readonly notes: readonly string[];
@@ -102,7 +102,6 @@ export interface BucketImport extends Disagreements {
 
 export class ImportDocuments {
   readonly sources: Documents<SourceRecord>;
-  /** The import state of each bucket, by bucket name. */
   readonly buckets: Documents<BucketImport>;
 
   constructor(access: DocumentAccess) {

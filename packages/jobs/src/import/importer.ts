@@ -76,7 +76,7 @@ export class Importer {
     await this.#running;
   }
 
-  /** The pass, settings and discovery jobs. They share a name, so that one pause stops them all. */
+  /** Creates the import jobs. They share a name, so that one pause stops them all. */
   #jobs(): Job[] {
     const each = { name: 'import', intervalMs: POLL_MS, slots: 2 * BUCKET_SLOTS };
     const discover = async (signal: AbortSignal): Promise<void> => {
@@ -110,7 +110,7 @@ export class Importer {
       const isAwaited = kind === 'pass' && isRequested(record) && record.failure === null;
       return isAwaited || clock.monotonicMs() >= (dueMs.get(record.bucketId) ?? 0);
     });
-    // A job gives one account at most half of its slots, so `BUCKET_SLOTS` buckets run at once.
+    // All imports share one account, which gets half of the job's concurrency: `BUCKET_SLOTS`.
     return due.map(([name, { bucketId }]) => ({
       ...{ id: name, account: 'import' },
       run: async (signal) => {

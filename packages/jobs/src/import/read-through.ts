@@ -54,7 +54,7 @@ export class ReadThrough implements ImportSource {
   }
 
   async find(...[{ bucket, key }, { versionId, here }, signal]: Args<'find'>) {
-    // A version with a real id is immutable, so a local copy of it needs no check at the source.
+    // Skip the source if we have the requested version: only a `null` version can be overwritten.
     if (!isPlainKey(key) || (here !== null && (versionId ?? 'null') !== 'null')) return null;
     const [state] = await this.#statesOf(bucket, [key], signal);
     if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
@@ -106,7 +106,7 @@ export class ReadThrough implements ImportSource {
         if ((pagesCount += 1) === LIST_PAGES_MAX)
           throw new SourceError('the source lists too many keys that were deleted here');
       }
-      // No truncation flag is needed: over `limit` items already truncate the merged listing.
+      // `isTruncated` can stay false: merging with the local listing truncates at `limit` anyway.
       return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
     };
     return this.#request(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
@@ -114,15 +114,16 @@ export class ReadThrough implements ImportSource {
 
   async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
     const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
-    // Most writes create a key, and cost one HEAD. A key that the source might normalize to another
-    // needs a listing, except on MinIO, which cannot store it and rejects it as a prefix.
+    // Usually one HEAD shows that the source has nothing to import. HEAD is unreliable for a key
+    // that the source may normalize, so always sync such a key, except from MinIO, which rejects
+    // it.
     const isMissing = isPlainKey(at.key)
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
     if (!isMissing) return;
     const outcome = await this.#sync(at, waitMs);
     if (here !== null || outcome === null) return;
-    // Fail the write if the source's version was not copied: it would be lost without a trace.
+    // The client's write replaces the source's `null` version, so fail unless that was imported.
     const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
     if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
@@ -171,7 +172,7 @@ export class ReadThrough implements ImportSource {
     fallback?: Result,
   ): Promise<Result> {
     const { clock, view } = this.#context;
-    // After a metadata restore, the import may in fact have finished, so prefer our own data.
+    // Skip the source after a metadata restore, which may have revived an already finished import.
     if (fallback !== undefined && isDeletionHeld(view)) return fallback;
     let link: SourceLink | undefined;
     try {
@@ -190,7 +191,7 @@ export class ReadThrough implements ImportSource {
     }
   }
 
-  /** Marks the source as down if a health probe fails. One tenant's bad object must not do that. */
+  /** Probes the import source, and marks it down on failure. One failed object is no proof. */
   async #probe({ source }: SourceLink): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;

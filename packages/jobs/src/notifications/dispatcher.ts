@@ -12,8 +12,8 @@ import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
 /**
- * A full scan of N subscriptions runs once in N / this many dispatch rounds, which bounds its
- * average cost. The scan counts undelivered events and registers missing consumers.
+ * Spaces out the full scans that count undelivered events and register missing consumers. With N
+ * subscriptions, one runs every N / `SCANNED_PER_ROUND` dispatch rounds.
  */
 const SCANNED_PER_ROUND = 500;
 /**
@@ -27,7 +27,6 @@ const BLOCKED = `${DETAILED_CONSUMER}:blocked`;
 /** A consumer of the events of one bucket. */
 export interface Subscription {
   readonly bucketId: string;
-  /** The owner of the bucket. */
   readonly owner: string;
   readonly consumer: string;
   /** True while the target is missing, or not for this account. The events wait in the log. */
@@ -44,9 +43,8 @@ interface DispatcherOptions {
   /** The subscriptions of the present configurations: the same array until they change. */
   readonly subscriptions: () => readonly Subscription[];
   readonly logger: Logger;
-  /** Called when a log reader fails because of a bug. */
   readonly onBug: (error: Error) => void;
-  /** Called when a working target has a backlog, so that other gateways should share the work. */
+  /** Called when a healthy notification target has a backlog, to ask other gateways for help. */
   readonly onBehind: () => void;
 }
 
@@ -60,7 +58,7 @@ interface Reader {
 interface Subscribed {
   readonly all: readonly Subscription[];
   readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
-  /** One representative subscription for each pair of an account and a target that it may use. */
+  /** One subscription for each distinct pair of account and permitted notification target. */
   readonly pools: readonly Subscription[];
 }
 
@@ -77,13 +75,13 @@ const targetOf = ({ consumer, isBlocked }: Subscription): string =>
 
 /** Feeds the event logs to their subscriptions (N-5). Gateways divide the work by index group. */
 export class Dispatcher {
-  /** The events that wait, by consumer or `BLOCKED`, as of the last scan. */
+  /** Undelivered events per consumer at the last scan. Unusable targets count as `BLOCKED`. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
-  /** The number of readers by target, and by target and owner. */
+  /** Counts the event log readers per notification target, and per (target, owner) pair. */
   readonly #counts = new Tally();
-  /** For each log with a backlog, the round in which it last had a reader. */
+  /** For each event log with undelivered events, the last dispatch round in which it was read. */
   #servedRounds = new Map<string, number>();
   #round = 0;
   #behindEvents = Infinity;
@@ -95,8 +93,8 @@ export class Dispatcher {
   }
 
   /**
-   * Starts readers for the logs with new events. It does not wait for them. A round asks only for
-   * the logs that can get a reader, so idle, blocked and stuck subscriptions are nearly free.
+   * Starts background readers for the event logs with new events. Most calls query only the logs
+   * that have capacity for a reader, so idle, blocked and stuck subscriptions cost almost nothing.
    *
    * @param owns true for the index groups of this process
    */
@@ -153,7 +151,7 @@ export class Dispatcher {
     await Promise.all(readers.map(({ ended }) => ended));
   }
 
-  /** True for a consumer of notifications that no subscription needs. */
+  /** True if a notification consumer of a bucket's event log no longer has a subscription. */
   isAbandoned(bucketId: string, consumer: string): boolean {
     if (isListenerConsumer(consumer)) return false;
     return consumer.startsWith(DETAILED_CONSUMER) && !this.#present({ bucketId, consumer });
@@ -240,7 +238,7 @@ export class Dispatcher {
     const cursor = await log.open(group, { signal });
     const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
-    // Look the subscription up after the read: stale rules could drop an event that new ones want.
+    // Reload the subscription: its rules may have changed during the read to match more events.
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();

@@ -39,8 +39,8 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
 };
 /**
  * S3 operations whose name is sent with their metadata commands, because it determines the event
- *    name. DeleteObjects is omitted, because up to 1,000 commands per request would have to carry
- *    it.
+ *    name. DeleteObjects is omitted, as up to 1,000 commands per request would have to carry the
+ *    name.
  */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)
@@ -134,7 +134,7 @@ export function listenerLine(
   const { details, key } = event;
   if (details === undefined || !key.startsWith(filter.prefix) || !key.endsWith(filter.suffix))
     return '';
-  // To the clients of MinIO, an expiry is a removal like any other.
+  // As in MinIO, a lifecycle expiry also matches a filter for ordinary deletes.
   const name = [eventNameOf(event, details), eventNameOf({ event: event.event }, details)].find(
     (each) => each !== undefined && hasEvent(filter, each),
   );
@@ -144,7 +144,7 @@ export function listenerLine(
   return `${JSON.stringify({ Records: [{ ...record, eventName: `s3:${name}`, s3 }] })}\n`;
 }
 
-/** True when the events of an operation have other names than those of a PUT or a DELETE. */
+/** True if an S3 operation has its own event name, such as `ObjectCreated:Copy` for CopyObject. */
 export function namesItsEvents(operation: string): boolean {
   return NAMING_OPERATIONS.has(operation);
 }

@@ -7,7 +7,7 @@ import { BROKER_TIMEOUT_MS } from './brokers/broker';
 import type { Broker, Message } from './brokers/broker';
 import { connectBroker } from './brokers/connect';
 
-/** A receiver of events. Only an operator creates one, so no client can make us call an address. */
+/** A destination of event notifications. Only operators create them, which prevents SSRF. */
 export interface TargetRecord {
   /** The URL, which may have credentials, encrypted with the root key for {@link targetPurpose}. */
   readonly sealedUrl: string;
@@ -47,7 +47,7 @@ export class TargetRegistry {
   }
 }
 
-/** The targets of the cluster, and the connections of this process to them. */
+/** The cluster's event notification targets, and this process's connections to them. */
 export class Targets extends TargetRegistry {
   readonly #options: TargetsOptions;
   readonly #connections = new Map<

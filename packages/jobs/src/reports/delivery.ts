@@ -32,13 +32,12 @@ import {
 } from '@azimuth/s3-protocol';
 import type { Headers, LoggingConfiguration } from '@azimuth/s3-protocol';
 
-/** The dependencies for writing a log, a report or a dead letter into a bucket. */
 export interface DeliveryContext extends ObjectContext {
   readonly accounts: AccountDirectory;
   readonly authorizer: Authorizer;
 }
 
-/** An object that the cluster writes for the owner of a bucket: a log, a report, a dead letter. */
+/** An object written for a bucket's owner: an access log, a report or an undeliverable event. */
 export interface Delivery {
   /** The principal by which a policy allows or denies the delivery. */
   readonly service: string;
@@ -116,7 +115,8 @@ export async function authorizeDelivery(
   signal: AbortSignal,
 ): Promise<{ readonly location: ObjectLocation; readonly caller: Caller }> {
   const { key, source } = delivery;
-  // The reports that a bucket sent to itself must not go to whoever has taken its former name.
+  // If the destination is the source bucket's former name, require the same owner: another account
+  // may have taken that name.
   const isFormerSelf = formerNamesOf(source).includes(delivery.bucket);
   const expectedOwner = delivery.expectedOwner ?? (isFormerSelf ? source.owner : undefined);
   const bucket = await context.view.bucket(delivery.bucket, signal);

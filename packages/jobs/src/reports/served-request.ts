@@ -8,7 +8,7 @@ export interface ServedRequest {
   readonly request: Pick<IncomingMessage, 'url' | 'httpVersion'>;
   readonly requestId: string;
   readonly head: RequestHead;
-  /** The name in the API, `Website`, `Preflight`, or `Unknown` before the authentication. */
+  /** The API operation's name, `Website` or `Preflight`. `Unknown` until it is authenticated. */
   readonly operation: string;
   readonly principal: Principal;
   readonly signature: SignatureFacts | null;

@@ -8,11 +8,9 @@ const NICE_STEP = 10;
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**
- * Opens a LevelDB, and lowers the CPU priority of its compaction thread, so
- * that a busy machine slows compactions down, and not requests. RocksDB has
- * `LowerThreadPoolCPUPriority` for this. LevelDB has no option, but it starts the one thread of a
- * process with the first compaction of any store, and on Linux each thread has its own priority
- * (setpriority(2)). The priority stays unless exactly one thread appears.
+ * Opens a LevelDB and lowers the CPU priority of its compaction thread, so that requests come first
+ * on a busy machine. LevelDB has no option for this, so we force a flush, which starts the thread,
+ * and call setpriority(2) on it. Nothing changes unless exactly one new thread appears.
  */
 export async function openWithLowPriority(database: {
   open(): Promise<void>;

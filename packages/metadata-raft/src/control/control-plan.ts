@@ -40,7 +40,7 @@ export const FAILED_PROBE = 'it failed a probe';
 const HOLD_DOWN_MAX_MS = 60_000;
 /** Recent restarts that do not count as flapping, so that an operator's restart costs no delay. */
 const RESTARTS_FORGIVEN = 1;
-/** How long a failed probe of a storage node counts: long enough to elect a leader that acts. */
+/** How long a storage node's failed probe stays valid. It must outlast a root leader election. */
 const PROBE_VALID_MS = 1_500;
 /** A node marked down this often recently goes down only by timeout, not for a failed probe. */
 const QUICK_DOWNS_MAX = 2;
@@ -69,7 +69,7 @@ const WRITE_ZONES_MIN = 2;
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
   const commands: PlannedCommand[] = [];
-  // Each decision sees the earlier ones, or one round could take out two zones.
+  // Apply each decision to a copy of the map, so that one round cannot take out two zones.
   const nodes = new Map(input.map.nodes);
   const planned = { ...input, map: { ...input.map, nodes } };
   const apply = (rule: NodeRule, state: NodeState): void => {
@@ -140,7 +140,7 @@ function isFrozen(
   return sighting.lastSeenMs < probed.startedMs && sighting.downs < QUICK_DOWNS_MAX;
 }
 
-/** C7: true when no other zone has a failure, and writes remain possible without the node. */
+/** True if no other zone has a failure, and writes remain possible without the node (C7). */
 function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
   if ([...map.nodes.values()].some(({ zone, state }) => zone !== node.zone && state !== 'up'))
     return false;

@@ -13,7 +13,7 @@ import { PlacementControl } from './placement-control';
 import { Planner } from './planner';
 
 const ROUND_MS = 500;
-/** If a round is this late, the process was stalled and heartbeats may be waiting unread. */
+/** A control loop run this late means that the process stalled, so heartbeats may be unread. */
 const STALL_MS = 1_000;
 /** Delay before probing a disconnected node: a dying process may still have its port open. */
 const PROBE_DELAY_MS = 20;

@@ -11,7 +11,7 @@ export interface NodeSighting {
   /** The node's recent flaps: times it was marked down, or restarted too quickly for that. */
   readonly downs: number;
   readonly lastDownMs: number;
-  /** True when this incarnation was last marked down for a failed probe alone. */
+  /** True if only a failed probe marked the node down, so it may return without a hold-down. */
   readonly isOnlySuspected?: boolean;
 }
 
@@ -66,7 +66,7 @@ export class NodeMonitor {
   noteDown(nodeId: string, nowMs: number, { isOnlySuspected = false } = {}): void {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return;
-    // Do not count a flap twice: `hear` may have counted it as a restart.
+    // Do not count this outage again if `hear` already counted it on seeing the node restart.
     const isCounted = !isOnlySuspected && sighting.lastDownMs >= sighting.steadySinceMs;
     const count =
       isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);

@@ -26,7 +26,7 @@ export interface PlacementControlOptions {
 interface PlanInput {
   readonly map: ClusterMap;
   readonly facts: PlacementFacts;
-  /** A fingerprint of the inputs other than the map, to detect when replanning is needed. */
+  /** A fingerprint of the planner's inputs except `map`. A change triggers a new plan. */
   readonly summary: string;
 }
 
@@ -42,7 +42,7 @@ export class PlacementControl {
     this.#options = options;
   }
 
-  /** Restarts the wait for more nodes to join: a new leader does not know when the last one did. */
+  /** Called on becoming leader. Restarts the delay that lets storage nodes join before planning. */
   beginTerm(): void {
     this.#lastJoinMs = this.#options.clock.monotonicMs();
     this.#rested = null;

@@ -7,8 +7,8 @@ const FINDINGS_MAX = 50;
 const REBUILD_INTERVAL_MS = 10 * 60_000;
 
 /**
- * Records the corruption that this process found, across reopenings of the node. Precautionary
- * rebuilds are listed but not counted.
+ * Records the corruption that this process found, and outlives restarts of its metadata node. A
+ * rebuild that was only a precaution appears in `list`, but not in `count`.
  */
 export class FindingsLog {
   readonly #clock: Clock;

@@ -8,8 +8,8 @@ export type Replicas = ReadonlyMap<
 >;
 
 /**
- * Returns the voters that got past the entry at which a replica has halted, if they are a majority.
- * The fault is then the replica's own, and it must take their state.
+ * Returns the voters that have applied log entry `index` if they are a majority, else none. A
+ * replica that failed to apply this entry is then faulty, and must be rebuilt from them.
  */
 export function majorityPast(index: number, replicas: Replicas, voterCount: number): string[] {
   const past = [...replicas].filter(([, { lastApplied }]) => lastApplied >= index);
@@ -17,8 +17,8 @@ export function majorityPast(index: number, replicas: Replicas, voterCount: numb
 }
 
 /**
- * Checks that a majority has halted at an entry, which allows skipping it. Every replica that did
- * apply it must be rebuilt, and a majority cannot be.
+ * Allows skipping a log entry only if a majority of voters failed to apply it. Replicas that did
+ * apply it must then be rebuilt, which is possible only for a minority.
  *
  * @throws StoreError PRECONDITION_FAILED
  */

@@ -23,7 +23,7 @@ const ROUNDS_PER_HANDSHAKE = 5;
  * / NODES_PER_HANDSHAKE)`.
  */
 const NODES_PER_HANDSHAKE = 5;
-/** Seconds between peer handshakes in an idle cluster, where they would only waste TLS setups. */
+/** Seconds between peer handshakes in an idle cluster. Long, because each costs a TLS setup. */
 const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
 const POLL_INTERVAL_MS = 100;
 
@@ -94,14 +94,17 @@ export class HistoryGuard {
   /** Each index group's last committed entry. Raft does not persist its commit index. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
-  /** The startup task that limits voting until a rollback is ruled out (H3); null once done. */
+  /** The startup task that restricts Raft votes in case our log was rolled back (H3), or null. */
   #electing: Promise<void> | null = null;
-  /** Our `root` position at startup. Peers see it first, so catching up cannot hide a rollback. */
+  /**
+   * Our `root` log position at startup. The first handshakes report it instead of the current one,
+   * so that peers can detect a rollback even if we have caught up since.
+   */
   #historyAtStart: History | null = null;
   #roundCount = 0;
-  /** True if the cluster has been active since the last handshake. */
+  /** True if this node was unquiesced or alone since the last exchange of peer handshakes. */
   #wasActive = false;
-  /** The sum of the index groups' commit indexes when their progress was last noted in `root`. */
+  /** The sum of all index groups' commit indexes at this node's last `MarkHistory` command. */
   #markedSum = 0;
   #isMarking = false;
 
@@ -235,7 +238,8 @@ export class HistoryGuard {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
     } else {
-      // Only log: a single foreign caller must not be able to stop a multi-server cluster.
+      // Do not fence this node: one caller from another cluster must not stop a multi-server
+      // cluster.
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
       this.#logOnce({ clusterId, hint }, message);
@@ -311,7 +315,8 @@ export class HistoryGuard {
     const { root, logger } = this.#options;
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
-      // Stop serving but keep running, so that servers with the missing entries can reach us.
+      // Our Raft log was rolled back. Stop serving, but stay reachable for servers with a newer
+      // log.
       this.#fences.add('older-than-disks');
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
@@ -338,7 +343,7 @@ export class HistoryGuard {
     this.#options.handshakes.disconnect();
   }
 
-  /** Passes our `root` position to this process's other services, which record it on disk. */
+  /** Shares our root Raft log position with this process's other roles, which save it to disk. */
   #publish(): void {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
@@ -347,8 +352,9 @@ export class HistoryGuard {
   }
 
   /**
-   * Proposes a marker entry in `root` if an index group has committed since the last marker, so
-   * that a rollback which loses only objects still shortens the `root` log (H6). Never rejects.
+   * Appends a marker to the `root` log if an index group has committed since the last one. Rollback
+   * detection compares `root` logs, and would otherwise miss lost object writes (H6). Never
+   * rejects.
    */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;
@@ -380,7 +386,7 @@ export class HistoryGuard {
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
     const held = new Map<string, GroupVote>();
-    // Decide this once: the evidence, a short `root` log, may vanish while index groups still lag.
+    // Detect a rollback only once: the root log that reveals it may catch up before index logs do.
     let isRolledBack: boolean | undefined;
     const atStart = this.handshake();
     while (!signal.aborted && !this.#fences.has('stale')) {

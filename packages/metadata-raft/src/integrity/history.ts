@@ -41,7 +41,8 @@ export function isStale(own: Handshake, other: Handshake): boolean {
     return own.isAlone && other.history.index > lastIndexOf(own);
   }
   if (own.isAlone !== other.isAlone) return own.isAlone;
-  // The rolled-back node is the one whose first unshared term began at a lower index, or later.
+  // Compare each log's first term after the fork. The one that starts at the lower index belongs to
+  // the rolled-back node; at equal indexes, the one that started later does.
   const ours = branchOf(own.history, other.history);
   const theirs = branchOf(other.history, own.history);
   return ours.index === theirs.index
@@ -50,10 +51,8 @@ export function isStale(own: Handshake, other: Handshake): boolean {
 }
 
 /**
- * True if the local node (`own`) has provably lost entries that the responding peers may lack too.
- * They may then exist only on a voter that is down.
- *
- * @param seen the history that the server's other directories have recorded
+ * True if the local node (`own`) has provably lost log entries, which may now exist only on a voter
+ * that is down. `seen` is the root log position recorded in this server's other directories.
  */
 export function hasForgotten(
   own: Handshake,
@@ -78,9 +77,9 @@ export interface GuardedGroup {
 }
 
 /**
- * Returns the Raft groups in which a starting node restricts its votes: those that it has or should
- * have. After a rollback it may lack a group in which it has voted. Or it may have one that was
- * since reassigned to other nodes, and two such replicas could elect each other.
+ * Returns the Raft groups in which a starting node restricts its votes, in case its disk was rolled
+ * back. They include groups that it should host but lacks, where it may have voted before, and
+ * groups since reassigned to other nodes, whose stale replicas could elect a leader.
  */
 export function groupsToGuard(
   own: Handshake,
@@ -105,7 +104,7 @@ export function groupsToGuard(
 }
 
 /**
- * Returns the log that a leader of `group` must have, according to the nodes that respond now.
+ * Computes from peers' handshakes the log position (`floor`) that a leader of `group` must have.
  *
  * @param committed the newest entry that any node has ever reported as committed
  */
@@ -117,7 +116,7 @@ export function floorOf(
   const logs = responses.flatMap((response) => response.logs.filter((log) => log.group === group));
   const dropped = responses.map((response) => new Map(response.dropped).get(group) ?? committed);
   const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
-  // Count the full log of each peer that can lead: its tail may be committed without its knowing.
+  // A peer's last entries may be committed though it does not know yet, so include its whole log.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
 }

@@ -44,18 +44,17 @@ export interface IntegrityGuardOptions {
 }
 
 /**
- * Reads everything that a metadata node stores, even if no request needs it, and compares its
- * replicas with those of the other nodes.
+ * Scrubs all data of a metadata node, and compares its replicas with those of the other nodes.
  *
- * G1 A replica stops serving when a majority has another state for the same index. It drops its
- *    state and gets a new one from its leader.
- * G2 This happens only while the other nodes have its log. The state is wrong, but an entry that
- *    this replica acknowledged may exist on only one other disk.
- * G3 A node does nothing that would make it abstain while a replica of another node is damaged. One
- *    damaged replica at a time can always be rebuilt.
- * G4 A replica that has halted at an entry which a majority got past counts as outvoted.
- * G5 So does a replica with a corrupt file, if two other voters exist. It says so before it asks
- *    the others, so two never go at once.
+ * G1 A replica is outvoted when a majority has a different state at the same log index. It stops
+ *    serving, drops its state and gets a new one from its leader.
+ * G2 It drops its state only while the other nodes have all its log entries, because an entry that
+ *    it acknowledged may exist on only one other disk.
+ * G3 A node does nothing that would suspend its Raft vote while a replica of another node is
+ *    damaged. One damaged replica at a time can always be rebuilt.
+ * G4 A replica that has halted at an entry which a majority has applied counts as outvoted.
+ * G5 So does a replica with a corrupt file, if two other voters exist. It publishes its damage
+ *    before it checks its peers, so two replicas are never dropped at once.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -122,7 +121,6 @@ export class IntegrityGuard {
     const verdicts = new Map<string, ReplicaVerdict>();
     for (const endpoint of endpoints) {
       const { voters, outgoing } = endpoint.group.membership().configuration;
-      // Skip the comparison when there is no other voter, or during joint consensus.
       if (voters.length < 2 || outgoing !== null) continue;
       const replicas = new Map([[nodeId, integrityOf(endpoint)]]);
       for (const peer of peers) {

@@ -4,7 +4,7 @@ import type { LogDisk } from '@azimuth/raft';
 import { decodeRecord, encodeRecord } from '@azimuth/records';
 import type { MetadataStatus, SessionRequest, SessionResponse } from '@azimuth/records';
 
-/** The meaning of an empty directory according to the settings. */
+/** What a node is configured to do when its Raft log directory is empty. */
 type EmptyLog = 'bootstrap' | 'rejoin' | 'join';
 
 const STATUS_TIMEOUT_MS = 1_000;
@@ -15,15 +15,12 @@ export interface PeerSession {
 }
 
 /**
- * Decides what an empty log directory means. When a node was told to bootstrap but a peer knows
- * committed entries, the cluster is not new. The disk of this node was lost or replaced, and the
- * node may have cast votes and acknowledged entries that it no longer knows. So it abstains until a
- * leader has brought it up to date (pitfall 17). When no peer responds, the setting counts.
+ * Decides how a node with an empty log directory starts. If it is set to bootstrap but a peer has
+ * committed entries, it may have lost its disk, and with it votes and acknowledged entries. It then
+ * does not vote until it has caught up (pitfall 17). If no peer responds, `whenEmpty` applies.
  *
- * If `root` knows a log of this node, that log is lost. Only an operator can decide, with `rejoin`,
- * that the node keeps its name.
- *
- * @throws StoreError ALREADY_EXISTS: the node must be replaced under another name
+ * @throws StoreError ALREADY_EXISTS if the root group records an earlier log of this node. The
+ *   operator must then replace the node under another name, or set `rejoin`.
  */
 export async function meaningOfEmptyLog(
   { nodeId, whenEmpty }: { readonly nodeId: string; readonly whenEmpty: EmptyLog },

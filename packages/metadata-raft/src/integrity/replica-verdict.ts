@@ -3,7 +3,7 @@ import type { ReplicaIntegrity, StateMark } from '@azimuth/records';
 
 /** The result of comparing this replica of a group with the others. */
 export type ReplicaVerdict =
-  /** No replica contradicts, or there was no replica to compare with. */
+  /** No other replica is known to have a different state. */
   | { readonly kind: 'agrees' }
   /** A majority of all voters has another state than this replica. */
   | { readonly kind: 'outvoted'; readonly index: number }

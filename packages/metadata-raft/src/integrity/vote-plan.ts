@@ -1,6 +1,6 @@
 /**
- * Decides for which logs a restarted node may vote: rule H3 of `HistoryGuard`. Pure. See "A vote
- * floor" in docs/decisions/0025-old-copies.md.
+ * Decides how up to date a candidate's log must be to get a restarted node's vote (`HistoryGuard`,
+ * H3). Pure. See "A vote floor" in docs/decisions/0025-old-copies.md.
  */
 import { ABSTAIN, isAtLeast, NO_FLOOR } from '@azimuth/raft';
 import type { LogPosition } from '@azimuth/raft';
@@ -18,7 +18,7 @@ const UNKNOWN_VOTER_WAIT_MS = 1_500;
 export interface VoteEvidence {
   readonly own: Handshake;
   readonly peers: readonly Handshake[];
-  /** How far the `root` log had got, according to this server's other directories at startup. */
+  /** The `root` log's progress as recorded outside the metadata directory, read at startup. */
   readonly seen: History;
   /** True if, at startup, a peer remembered this node's `root` log as longer than it is. */
   readonly isRolledBack: boolean;
@@ -32,7 +32,7 @@ export interface GroupVote {
   readonly committed: LogPosition;
   /** The minimum last log position that a candidate needs for this node's vote. */
   readonly floor: LogPosition;
-  /** True once this node's own log has reached the floor, so that Raft's usual rule suffices. */
+  /** True once this node's own log has reached `floor`, so Raft's normal voting rule suffices. */
   readonly isReached: boolean;
   /** The unreachable voters for which a rolled-back replica waits without a time limit. */
   readonly blockedBy: readonly string[];
@@ -45,7 +45,10 @@ const UNDECIDED: GroupVote = {
   blockedBy: [],
 };
 
-/** Recomputes the minimum log that earns our vote, for each Raft group where ours still lags. */
+/**
+ * Recomputes the vote floor of each Raft group: the log position that a candidate needs for this
+ * node's vote. Skips the groups whose local log has already reached its floor.
+ */
 export function planVotes(
   previous: ReadonlyMap<string, GroupVote>,
   evidence: VoteEvidence,
@@ -59,15 +62,18 @@ export function planVotes(
     const { committed, floor: known } = floorOf(group, before.committed, peers);
     const { isInformed, blockedBy = [] } = assess(group, guarded, evidence);
     const floor = isInformed ? known : ABSTAIN;
-    // This node may vote once its log reaches the position that its peers reported, now or in the
-    // previous round. Under load, their current position is always a little ahead.
+    // This node votes freely once its log reaches `floor`, the position that its peers reported.
+    // The previous round's floor suffices, because under load the peers are always slightly ahead.
     const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
     votes.set(group, { committed, floor, isReached, blockedBy });
   }
   return votes;
 }
 
-/** Decides whether enough voters have responded. An unreachable one may have unique entries. */
+/**
+ * Decides whether this node has heard from enough voters to vote safely. An unreachable voter may
+ * hold committed entries that the others have lost.
+ */
 function assess(
   group: string,
   { voters, newHosts }: GuardedGroup,

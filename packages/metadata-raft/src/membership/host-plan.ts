@@ -46,7 +46,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
   const votersOf = (some: readonly Host[]): number =>
     some.filter(({ node }) => !isIndexHost(node)).length;
-  // If `root` is short of voters, a zone has lost its voter. Still keep one replica in that zone.
+  // A zone gets one index replica per root voter, but at least one while a root voter is missing.
   const seatsMin = votersOf(staying) < VOTERS_WANTED ? 1 : 0;
   for (const zone of zones) {
     for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));

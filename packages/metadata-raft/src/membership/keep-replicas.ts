@@ -14,7 +14,6 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
   readonly client: Pick<MetadataAdministration, 'statusOf'>;
   /** False while this node may be a rolled-back replica. */
   readonly isTrusted: () => boolean;
-  /** Stops the replica at once, and then deletes it. It may refuse for now. */
   readonly dropReplica: (group: string) => Promise<void>;
 }
 

@@ -11,10 +11,9 @@ const POLL_INTERVAL_MS = 500;
 type LeaderView = Pick<GroupView, 'leader' | 'term' | 'membership'>;
 
 /**
- * Returns true when a majority of all voters, not counting `self`, holds every entry that may be
- * committed in a log that ends at `tail`. Then the loss of this log loses no committed entry.
- * Entries after the end of the log of a leader, of the same or a later term, are not committed and
- * need not be held. Without such a leader the result is false. Pure.
+ * True if this node's log, ending at `tail`, can be dropped safely: other nodes that form a
+ * majority of all voters hold each of its entries that may be committed. Entries beyond the
+ * leader's log are not committed. False without a leader of `tail`'s term or a later one. Pure.
  */
 export function isHeldByOthers(
   self: string,
@@ -25,8 +24,8 @@ export function isHeldByOthers(
   if (newest === undefined || newest.term < tail.term) return false;
   const { voters, members, isSettled } = newest.membership;
   if (!isSettled) return false;
-  // In its own term, a leader sends its entries before they are on its disk, and never removes one.
-  // Its `matchIndex` may therefore be too small.
+  // If our last entry is from the leader's term, the leader has it too, even if it has not synced
+  // it yet. So do not take the leader's `matchIndex` for the end of its log in that case.
   const isOwn = newest.term === tail.term;
   const own = members.find(({ nodeId }) => nodeId === newest.leader);
   const end = isOwn ? tail.index : (own?.matchIndex ?? tail.index);

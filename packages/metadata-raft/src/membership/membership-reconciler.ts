@@ -102,7 +102,7 @@ export class MembershipReconciler {
     const { state } = root.commands;
     const nodes = state.metadataNodes();
     const { zones, indexGroups } = state.map().settings;
-    // Ignore unneeded offers to host index groups: all servers of a zone make them at once.
+    // All servers of a zone offer to host index groups. Ignore offers once the zone has enough.
     const isOffer = intent.kind === 'change' && intent.hosts === 'if-wanted';
     if (isOffer && !intent.add.every(({ zone }) => wantsIndexHost(nodes, zone, indexGroups)))
       return { lines: [] };
@@ -153,8 +153,8 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    // Time out no node of a zone that is entirely down, or the first to return would be assigned
-    // all of the zone's replicas.
+    // While a whole zone is down, do not count its nodes as gone. Otherwise the first node to
+    // return would be assigned all of the zone's replicas.
     const zones = new Set(statuses.map(({ zone }) => zone));
     const gone = this.#goneOf(
       state.nodes.filter((node) => !spareBytes.has(node.nodeId) && zones.has(node.zone)),

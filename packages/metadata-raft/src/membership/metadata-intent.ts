@@ -44,7 +44,7 @@ export function planIntent(
 }
 
 /**
- * Refuses to remove an index host while one of its groups has no leader, and so cannot move.
+ * Refuses to remove a node with a leaderless index group, whose membership cannot be changed.
  *
  * @param led the Raft groups whose leader responds now
  * @throws StoreError INVALID_ARGUMENT (`reason`)
@@ -72,7 +72,7 @@ function planHostChange(
   { add, remove }: Extract<MetadataIntent, { kind: 'change' }>,
   zones: readonly string[],
 ): IntentPlan {
-  // Adding a draining host cancels its removal.
+  // Adding a node that is still being drained cancels its removal.
   const drainingOf = (name: string) =>
     nodes.find(({ nodeId, state }) => nodeId === name && state === 'draining');
   requireNames(
@@ -138,7 +138,7 @@ function planChange(
     return { put: [], remove: [], lines: ['this change is already in progress'] };
   if (busy !== undefined) {
     if (isTakenBack(nodes, add.length, remove)) return planCancel(nodes, remove);
-    // An equal number of additions and removals is allowed: it replaces a node that can never join.
+    // During another change, allow only replacements: a node that never joins must be replaceable.
     if (add.length !== remove.length) {
       refuse(`a change is in progress: ${busy.nodeId} is ${busy.state}`);
     }
@@ -255,9 +255,9 @@ function planCancel(nodes: readonly MetadataNodeEntry[], remove: readonly string
 }
 
 /**
- * Checks that the old and the new voters both keep a majority, which a joint change needs. A
- * joining node counts as alive, because the change waits for it. A leaving node that is gone does
- * not count. Only groups that still have it as a voter miss it, and their leaders check that.
+ * Checks that a majority of both the old and the new voters is alive, as joint consensus requires.
+ * A joining node counts as alive, because the change waits for it. A dead node that is already
+ * leaving is ignored: the leaders of Raft groups where it still votes check their own quorum.
  */
 function requireQuorums(
   before: readonly MetadataNodeEntry[],

@@ -109,7 +109,7 @@ function moveAway(input: MetadataPlanInput, view: GroupView): MetadataStep | nul
 }
 
 function evenOut(input: MetadataPlanInput): MetadataStep | null {
-  // Leave a sole index group's leader with the idle `root`, so that they share heartbeats.
+  // Do not balance a single index group: sharing a leader node with `root` saves heartbeats.
   if (input.groups.filter(({ group }) => group !== 'root').length < 2) return null;
   if (input.groups.length < input.groupCount) return null;
   for (const view of input.groups) {
@@ -126,8 +126,8 @@ function evenOut(input: MetadataPlanInput): MetadataStep | null {
 }
 
 /**
- * Of the voters that may lead and have the log, returns the one with the fewest leaders. Between
- * equal nodes, the zone with the fewest leaders decides.
+ * Picks a Raft group's next leader: the eligible, caught-up voter that leads the fewest groups.
+ * Ties go to the zone that leads the fewest.
  */
 function emptiest(input: MetadataPlanInput, view: GroupView): MetadataNodeEntry | null {
   const fit = input.nodes.filter(

@@ -20,18 +20,15 @@ interface Kept {
 }
 
 /**
- * The addresses of the other metadata nodes. At first they come from the settings, then from
- * `root`. A file keeps the list from `root` over a restart. The state of `root` may then have to be
- * rebuilt with the help of nodes that are not in the settings. If the file is lost, only the
- * settings remain.
+ * The addresses of the other metadata nodes: first from the settings, then from the root Raft
+ * group. The list is saved to a file, because rebuilding the root state after a restart may need
+ * nodes that the settings lack.
  *
- * After a power cut, `root` starts with the state of an old snapshot. That state may name nodes
- * that are gone, but not the present leaders. If this node followed it, it would refuse the only
- * nodes from which it can learn the rest. So the newer list counts until `root` has caught up.
+ * After a power loss, the root state restarts from an old snapshot, which may lack the current
+ * leaders. To avoid rejecting them, the saved list wins until the root state has caught up.
  *
- * For a node in the settings, the address in the settings counts until `root` reports another
- * address than at startup. The log may hold several addresses from earlier startups. While `root`
- * replays them, they say nothing new.
+ * An address in the settings wins until the root group reports a change from the address it had at
+ * startup. Older addresses that appear during log replay are ignored.
  */
 export class PeerList {
   readonly #files: FileSystem;
@@ -80,8 +77,8 @@ export class PeerList {
   }
 
   /**
-   * Adopts a peer's node list like `follow`, but keeps our own `voters`. The peer may be on an
-   * undetected fork, and without those voters we would never get a leader.
+   * Adopts a peer's node list like `follow`, but keeps the nodes in `voters`. The peer's Raft
+   * history may have diverged from ours, and we need our own voters to elect a leader.
    */
   learn(nodes: readonly RaftPeer[], index: number, voters: readonly string[]): boolean {
     const kept = this.#peers.filter(({ nodeId }) => voters.includes(nodeId));

@@ -11,7 +11,7 @@ import * as z from 'zod';
 import { meaningOfEmptyLog } from '../integrity/lost-log';
 import { waitUntilHeldByOthers } from './log-holders';
 
-/** Enough time for the others to elect a leader without this node and to catch up with its log. */
+/** How long to wait for the peers to elect a leader and catch up with this node's log. */
 const HOLDERS_TIMEOUT_MS = 10_000;
 const HANDSHAKE_TIMEOUT_MS = 2_000;
 const handshakeResponseSchema = z.object({ result: handshakeSchema });

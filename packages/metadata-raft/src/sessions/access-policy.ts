@@ -54,7 +54,7 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
   ]),
 };
 
-/** The commands that only some roles may propose. The root leader alone changes the members. */
+/** Restricted commands, each with the process roles whose sessions may propose it. */
 const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   RootCommandName | IndexCommandName,
   Role[]
@@ -119,7 +119,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
   }
 }
 
-/** Limits a gateway to its own leases and consumers, to protect the curator and replication. */
+/** Rejects a gateway's command on a lease or event consumer that belongs to another role. */
 function checkGatewayScope(command: string, args: unknown): void {
   const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
   const isOthers =
@@ -129,7 +129,7 @@ function checkGatewayScope(command: string, args: unknown): void {
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
-/** Checks the arguments of commands that a role may use only for certain names. */
+/** Rejects a command on a document, lease or event consumer that the caller may not change. */
 function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
   if (role === 'gateway') checkGatewayScope(command, args);
   if (command !== 'SetDocument') return;

@@ -22,7 +22,7 @@ export class HeldResponses {
     this.#holds.set(bucketId, ended);
   }
 
-  /** Resolves when a command's response may be sent; undefined if it is not held. */
+  /** Resolves when a scan stops delaying responses for the command's bucket; undefined if none. */
   endOf({ args }: Command): Promise<void> | undefined {
     return this.#holds.get((args as { readonly bucketId?: string }).bucketId);
   }

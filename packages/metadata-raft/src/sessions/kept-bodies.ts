@@ -1,6 +1,6 @@
 import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
-/** Window for sampling thread load. It spans several bursts of moving inline data to blobs. */
+/** Window for measuring thread load. It is long enough to average out bursts of background work. */
 export const LOAD_SAMPLE_MS = 2_000;
 /** Most inline data that a busy node delays moving to blobs. Each 32 MiB keeps one file open. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
@@ -15,8 +15,8 @@ export interface BodyKeeper {
 }
 
 /**
- * Returns how many bytes of bodies an index group keeps inline. Moving one to a blob costs more
- * than its PUT, so a busy node defers that until the bodies equal its remaining free space. Pure.
+ * Returns how many bytes of small object bodies an index group keeps in its metadata. Moving them
+ * to blobs is expensive, so a busy node keeps more than `wantedBytes` if it has the space. Pure.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
   if (!node.isBusy || node.spaceLevel !== 'ample') return wantedBytes;

@@ -261,8 +261,8 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
-      // Delay write responses before ReadIndex, or a write that the scan misses could be
-      // acknowledged.
+      // Start holding back write responses before ReadIndex. Otherwise a write could be
+      // acknowledged in between, and yet be missing from the scan's snapshot.
       if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
@@ -272,7 +272,8 @@ export class SessionService {
         endpoint.requireReadable();
         const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
         const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
-        // Backups need the read's exact log index, which is lost if entries apply during an await.
+        // Avoid a needless await: if entries apply during it, we cannot report the log index of the
+        // read, which backups need.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
         return result;
@@ -330,7 +331,7 @@ export class SessionService {
   async #watchBounded(request: RequestOf<'watch'>, peer: PeerIdentity): Promise<Buffer> {
     if (this.#watches >= WATCHES_MAX) throw new StoreError('OVERLOADED');
     this.#watches += 1;
-    // Track by `peer` object, one per session: two processes may share a certificate.
+    // Identify a watching gateway by its session's `peer` object, as certificates may be shared.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
       const { waitedMs, ...changes } = await this.#watch(request);
@@ -361,7 +362,7 @@ export class SessionService {
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
-      // Leadership is confirmed after this wait, so the local belief in it is enough here.
+      // `isLeader` may be stale. That is safe, because `confirm` checks with a quorum below.
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);
@@ -396,9 +397,8 @@ export class SessionService {
     const { root, monitor, clock } = this.#options;
     if (!root.isLeader) throw root.notLeader();
     monitor.hear(heartbeat, clock.monotonicMs());
-    // This does not wait for a quorum: after a stall, that would make nodes look unresponsive. A
-    // new leader may not have applied the registration yet, so it assumes that the node is
-    // registered. The next heartbeat gets the real response.
+    // A new leader may not have applied the node's registration yet, so it assumes that there is
+    // one. Waiting for a quorum instead would delay heartbeats and make nodes look unresponsive.
     if (!root.group.status().isTermApplied) return { isRegistered: true };
     const node = root.commands.state.get('node', heartbeat.nodeId);
     return {

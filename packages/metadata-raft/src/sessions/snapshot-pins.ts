@@ -4,10 +4,9 @@ import type { SnapshotPin } from '@azimuth/raft';
 import type { PinnedSnapshot, SnapshotRequest, VolumeStatus } from '@azimuth/records';
 
 const HOLDERS_MAX = 4;
-/** A backup's pins expire after this long without a request, so they cannot fill the volume. */
+/** Snapshots pinned by a backup are released after this idle time, to free their disk space. */
 const IDLE_MS_MAX = 5 * 60_000;
 
-/** The parts of a Raft group that pinning a snapshot needs. */
 interface SnapshotSource {
   readonly group: { pinSnapshot(): Promise<SnapshotPin> };
   readonly machine: { lastApplied(): number };

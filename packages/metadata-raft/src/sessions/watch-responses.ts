@@ -11,10 +11,9 @@ import { encodeResponse } from './encode-response';
 const KEPT_MAX = 8;
 /** Budget of watch response bytes per event loop iteration. */
 const TURN_BYTES = 4 * 1024 * 1024;
-/** A message costs about as much as sending this many more bytes. */
+/** Fixed overhead that each watch response is charged against the `TURN_BYTES` budget. */
 const MESSAGE_BYTES = 64 * 1024;
 
-/** A `WatchResult` whose `map` is encoded. */
 export interface EncodedChanges extends Pick<WatchResult, 'kind' | 'version'> {
   readonly map: Buffer | null;
 }
@@ -25,7 +24,7 @@ export interface EncodedChanges extends Pick<WatchResult, 'kind' | 'version'> {
  */
 export class WatchResponses {
   readonly #clock: Clock;
-  /** Rations response bytes per event loop iteration. The watch limit bounds its queues. */
+  /** Limits the response bytes per event loop iteration. Only open watches wait in its queue. */
   readonly #turn = new FairSemaphore({ permits: TURN_BYTES, share: 1 });
   readonly #kept = new Map<string, EncodedChanges>();
   /** The map for which the cache is valid. Every watched change creates a new map object. */
@@ -48,10 +47,8 @@ export class WatchResponses {
   }
 
   /**
-   * Resolves with the encoded `SessionResponse` when it may be sent. Full maps for starting
-   * processes are scheduled round-robin with the responses for running ones.
-   *
-   * @param watches the number of open watches
+   * Encodes the response to one of `watches` open watches. Under load it throttles, alternating
+   * between full maps for starting processes and updates for running ones.
    */
   async respond(
     { map, ...changes }: EncodedChanges,
@@ -59,7 +56,7 @@ export class WatchResponses {
     watches: number,
   ): Promise<Buffer> {
     const costBytes = MESSAGE_BYTES + (map?.length ?? 0);
-    // Throttle only when needed: the timer would wake a small, idle cluster for nothing.
+    // Throttle only large broadcasts, so that a small, idle cluster needs no timer wakeups.
     if (watches * costBytes > TURN_BYTES)
       this.#clock.schedule(0, await this.#turn.acquire(changes.kind, costBytes));
     const result = { ...changes, ...fields, ...(map && { map: null }) };

@@ -87,7 +87,7 @@ export class WatcherProgress {
     });
   }
 
-  /** Removes `watcher` from all waits for a version up to `since`. */
+  /** Records that `watcher` has seen map version `since`, which may complete some waits. */
   #release(watcher: object, since: number): void {
     for (const waiting of [...this.#waiting]) {
       if (since < waiting.version) continue;

@@ -29,8 +29,8 @@ export type SplitStep =
  * P1 One group splits at a time, and only while all its replicas can clone it.
  * P2 Every split is eventually recorded in `root`. A recorded split is repeated if disaster
  *    recovery has lost it from the parent's log.
- * P3 No group splits while an unrelated group has its child's name. That one would own half of the
- *    keys, and say that their blobs are unreferenced.
+ * P3 No group splits while an unrelated group has the name that its child would get. The unrelated
+ *    group would take over half of the keys, and report their blobs as unreferenced.
  */
 export function planSplit(input: SplitPlanInput): SplitStep | null {
   const { indexGroups, foundedIndexGroups = indexGroups, wantedIndexGroups = 0 } = input.settings;
@@ -78,11 +78,7 @@ function obstacleOf(input: SplitPlanInput, parent: GroupView | undefined): strin
     : null;
 }
 
-/**
- * Says what happens when an operator wants this many groups.
- *
- * @throws StoreError INVALID_ARGUMENT
- */
+/** Describes the next split towards `wanted` index groups. @throws StoreError INVALID_ARGUMENT */
 export function describeSplits(input: SplitPlanInput, wanted: number): string[] {
   const { indexGroups } = input.settings;
   const now = `the cluster has ${counted(indexGroups, 'index group')}`;

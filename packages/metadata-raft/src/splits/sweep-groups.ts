@@ -12,17 +12,16 @@ const PAUSE_MS_MAX = 250;
 export interface SweepOptions {
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly indexes: ReadonlyMap<string, GroupEndpoint<IndexCommandSet>>;
-  /** Called when a read found a corrupt record. */
   readonly onCorrupt: (group: string, error: StoreError) => void;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Deletes, from the groups that this node leads, the records that a split has given to another
- * group. It waits until `root` has recorded the split, because a majority has the child by then.
+ * In the index groups that this node leads, deletes the records that a split moved to a child
+ * group. It waits until `root` has recorded the split: a majority of nodes then has the child.
  *
- * @throws StoreError as `GroupEndpoint.propose`. The next call goes on where this one stopped.
+ * @throws StoreError as `GroupEndpoint.propose`. The next call resumes the work.
  */
 export async function sweepGroups(options: SweepOptions, signal: AbortSignal): Promise<void> {
   const { root, indexes, clock, logger } = options;

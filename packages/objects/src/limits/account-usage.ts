@@ -22,7 +22,7 @@ interface Batch {
  */
 export class AccountUsage {
   readonly #access: UsageAccess;
-  /** The next usage read for each owner, which callers can still join. */
+  /** By bucket owner, the usage read that has not started yet. New callers share its result. */
   readonly #waiting = new Map<string, Batch>();
   readonly #last = new Map<string, Promise<MeteredUsage>>();
   /** Each owner's deleted buckets, cached per cluster map version to save root Raft queries. */

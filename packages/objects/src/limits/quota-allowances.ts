@@ -21,12 +21,15 @@ const WRITES_MIN = 4;
 /** A bulk quota reservation is this multiple of the amount written since the previous one. */
 const DEMAND_FACTOR = 4;
 /**
- * Quota is reserved in bulk only if the free quota covers the new amount times the first factor,
- * plus all existing reservations times the second.
+ * Reserving `amount` of quota in bulk requires this much free quota: `amount *
+ * ALLOWANCE_HEADROOM_FACTOR + alreadyReserved * RESERVED_HEADROOM_FACTOR`.
  */
 const ALLOWANCE_HEADROOM_FACTOR = 1_024;
 const RESERVED_HEADROOM_FACTOR = 16;
-/** Fraction of the metadata limit at which bulk quota reservations stop: they ignore metadata. */
+/**
+ * Quota is no longer reserved in bulk once this fraction of its metadata limit is used, because
+ * reservations do not count metadata bytes.
+ */
 const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
 
@@ -45,7 +48,7 @@ interface Parts extends UsageAccess {
 
 /** The quota that this process has reserved in bulk for its writes to one bucket. */
 interface Writer {
-  /** The reservation id. It is reused, since each commit rewrites all the bucket's reservations. */
+  /** The reservation id. Reusing it keeps the bucket's list of reservations cheap to rewrite. */
   readonly id: string;
   readonly group: string;
   /** The amounts of quota recently requested, and when. The reservation is their sum. */

@@ -81,7 +81,7 @@ export function metadataQuotaExceeded(): S3Error {
   return new S3Error('QuotaExceeded', {}, { message });
 }
 
-/** Returns the metadata as a fraction of the tightest limit; 0 without a size quota. */
+/** Returns the used fraction of the tightest metadata limit; 0 without a size quota. */
 async function metadataLoad(bucket: BucketRecord, context: ObjectContext): Promise<number> {
   const loads = limitsOf(bucket, context)
     .filter(({ quota }) => quota.bytes !== undefined)

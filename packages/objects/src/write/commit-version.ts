@@ -91,7 +91,6 @@ export async function refuseEarlyAt(
     // P-3: only callers who may list the bucket may learn that the object does not exist.
     await caller.access.require('s3:ListBucket', bucketTarget(location));
   }
-  // This only saves reading the body, before `100 Continue` (G-15): the state machine evaluates the
-  // condition again when it applies the command (C-8).
+  // This early check only avoids receiving the body (G-15). The commit checks again (C-8).
   checkWritePrecondition(precondition, found);
 }

@@ -42,7 +42,7 @@ export interface CrcPiece {
 export function combineCrcs(algorithm: CrcAlgorithm, pieces: readonly CrcPiece[]): Buffer {
   const polynomial = POLYNOMIALS[algorithm];
   const sizeBytes = polynomial.widthBits / 8;
-  // Most parts of an upload have the same size, so the expensive power is computed about twice.
+  // Cache the expensive `powerOfX` by piece size: most parts of an upload are equally large.
   const shifts = new Map<number, bigint>();
   let combined = 0n;
   for (const piece of pieces) {

@@ -7,13 +7,10 @@ import { outagePolicyOf, S3Error, spreadOf } from '@azimuth/s3-protocol';
 import type { ObjectContext } from '../object-context';
 import type { ObjectLocation } from '../object-location';
 
-/** The source of the bytes of a new version or part. */
 export interface ContentSource {
-  /** The content length, if it is known in advance. */
   readonly sizeBytes?: number;
   /** The plaintext ETag and checksum that another region declares for a ciphertext replica. */
   readonly declared?: Pick<StoredContent, 'etag' | 'checksum'>;
-  /** Writes the bytes to the data path. */
   readonly write: (
     dataPath: DataPath,
     options: Omit<WriteOptions, 'sizeBytes'>,
@@ -35,7 +32,6 @@ export interface ContentOptions {
   readonly dataKey: DataKey | null;
   readonly partNumber?: number;
   readonly storageClass: string;
-  /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
   readonly signal: AbortSignal;
 }
@@ -108,7 +104,7 @@ export async function commitOrDiscard<Result>(
 
 /** True when a commit that failed with this error will never take effect. */
 export function isCertainRefusal(error: unknown): boolean {
-  // An S3Error says that the permission was withdrawn meanwhile, or that a quota is used up.
+  // An S3Error is a definite rejection: a permission was revoked, or a quota is used up.
   return (
     error instanceof S3Error ||
     hasCode(

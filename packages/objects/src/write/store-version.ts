@@ -29,7 +29,6 @@ export interface NewVersion extends KeyChoice {
 
 export interface VersionIntent extends NewVersion {
   readonly source: ContentSource;
-  /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
   readonly precondition: WritePrecondition | null;
   /** Called after the early checks, before the first byte is read. */

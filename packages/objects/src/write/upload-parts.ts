@@ -13,7 +13,6 @@ export interface PartIntent {
   readonly upload: UploadRecord;
   readonly partNumber: number;
   readonly source: ContentSource;
-  /** Algorithm of the checksum to store; null for none. */
   readonly algorithm: ChecksumAlgorithm | null;
   /** The SSE-C key that the client supplied, if any. */
   readonly customerKey: Buffer | null;

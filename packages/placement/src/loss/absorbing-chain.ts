@@ -17,8 +17,8 @@ export interface AbsorbingChain<Cause> {
 export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const rates = chain.rates.map((row) => new Map(row));
   const endings = chain.endings.map((row) => new Map(row));
-  // `weights[i]` is a mean time multiplied by the rate of leaving state i. The time runs from
-  // entering i until the chain enters another state that is not removed yet.
+  // `weights[i]` divided by state i's total exit rate is the mean time from entering state i to
+  // entering another state that has not been eliminated yet.
   const weights = chain.rates.map(() => 1);
   for (let out = rates.length - 1; out > 0; out -= 1) {
     const outRates = rates[out] as Map<number, number>;
@@ -43,7 +43,7 @@ export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   return {
     /** Mean time to absorption, in the time unit of the rates; infinite if it cannot happen. */
     meanTime: weight / sumOf(ends.values()),
-    /** Absorptions per unit of time, by cause. Their sum is 1 / `meanTime`. */
+    /** Rate at which the Markov chain ends, by cause. The rates sum to 1 / `meanTime`. */
     rateByCause: new Map([...ends].map(([cause, rate]) => [cause, rate / weight])),
   };
 }

@@ -63,7 +63,7 @@ export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) 
     readsDown: reads + failovers * rates.readFailoverSeconds,
     /** Fraction of time without writes, for buckets that allow a reduced profile in outages. */
     writesDown: writes + failovers * rates.writeFailoverSeconds,
-    /** Fraction of time without writes, for buckets that require the full profile. */
+    /** Fraction of time that writes fail in buckets that refuse reduced redundancy. */
     strictWritesDown: strict + failovers * rates.writeFailoverSeconds,
   };
 }
@@ -102,7 +102,10 @@ function zoneOutcomes(amounts: Chances, voters: number, rates: OutageRates): Out
   return outcomes;
 }
 
-/** Probability that the zones supply less than `needed`. Summed directly, to avoid cancellation. */
+/**
+ * Probability that too few voters, or too few shards or nodes (`amount`), are up across all zones.
+ * It sums the failing outcomes, because 1 - P(success) would lose floating-point precision.
+ */
 function missProbability(
   zones: readonly (readonly Outcome[])[],
   needed: { readonly voters: number; readonly amount: number },

@@ -282,8 +282,8 @@ function crossZoneTraffic(
 ) {
   const { k, m } = profile;
   const [own = 0, ...others] = shardsPerZone;
-  // Averaged over the possible zones of a gateway. Slots rotate, so data shards are spread evenly
-  // too. A gateway in the same zone writes the objects that are in only one zone.
+  // Shards are spread evenly, so on average 1 / zones of them stay in the gateway's zone. We assume
+  // that a one-zone object is written by a gateway in its own zone.
   const isOneZone = isInOneZone({ shardsPerZone });
   const write = isOneZone ? 0 : ((k + m) / k) * (1 - 1 / zones);
   const foreign = Math.max(0, k - (own - 1));

@@ -32,7 +32,7 @@ export interface LossRates {
   readonly rot: number;
   /** Shard rebuilds per year (1 / mean time). A placement group rebuilds one at a time. */
   readonly repairs: number;
-  /** Rebuilds of a whole lost zone, in other zones or in a new one: 1 / mean time. */
+  /** Rate per year (1 / mean duration) at which an entire lost zone is rebuilt elsewhere. */
   readonly zoneRebuilds: number;
   /** Detection and repair of a corrupt page: 1 / mean time, which is half of a scrub period. */
   readonly rotRepairs: number;

@@ -160,9 +160,8 @@ export class RaftNode {
     const state = this.#state;
     state.electionElapsedTicks += 1;
     if (state.role !== 'leader') {
-      // A node that may not campaign does not reset the counter. With a reset it would always
-      // believe that its leader is alive. A learner that has not heard of its promotion would then
-      // refuse a vote that the group needs.
+      // Reset the election timer only when campaigning. Otherwise a learner unaware of its
+      // promotion would always believe that its leader is alive, and refuse a vote that is needed.
       const isOver = state.electionElapsedTicks >= state.randomizedElectionTimeoutTicks;
       if (isOver && mayCampaign(state)) {
         state.electionElapsedTicks = 0;
@@ -182,9 +181,9 @@ export class RaftNode {
   }
 
   /**
-   * Stops believing that `id` leads, so that this node grants pre-votes at once. A wrong guess
-   * costs nothing: the other followers refuse, and the next heartbeat restores the leader. Returns
-   * false when this node does not follow `id`.
+   * Forgets the leader `id`, which seems down, so that this node grants pre-votes at once. If `id`
+   * is alive, the other followers deny those pre-votes, and its next heartbeat undoes this call.
+   * Returns false when this node does not follow `id`.
    */
   forgetLeader(id: NodeId): boolean {
     const state = this.#state;
@@ -255,7 +254,7 @@ export class RaftNode {
     return differs({ index, term }) || entries.some(differs);
   }
 
-  /** Returns the last and committed positions. Restarted peers vote only for logs this new. */
+  /** Returns the last and committed log positions, which this node reports in peer handshakes. */
   logEnds(): { last: LogPosition; committed: LogPosition; canLead: boolean } {
     const { log } = this.#state;
     return {

@@ -28,9 +28,8 @@ export function startRead(state: RaftState): number | ReadRefusal {
 }
 
 /**
- * Sends heartbeats to the voters that confirmed the last round first. A quorum is enough, and every
- * response costs a wakeup on both sides. If one of them is unresponsive now, the next regular
- * heartbeat asks all members. The first voters to respond then become the new read quorum.
+ * Sends ReadIndex heartbeats only to the quorum that confirmed the last round, if any, to save CPU.
+ * If a member of it is unresponsive, the next regular heartbeat to all members finds a new quorum.
  */
 function requestConfirmation(state: RaftState): void {
   const { configuration, id: self, readQuorum } = state;

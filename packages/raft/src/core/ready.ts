@@ -5,8 +5,8 @@ export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;
   /**
-   * Not 0: the log lost acknowledged entries, and none of them was after this index. The node
-   * neither votes nor campaigns until its log matches a leader's log up to here.
+   * If the log lost acknowledged entries, an upper bound on their indexes; otherwise 0. The node
+   * neither votes nor campaigns until its log matches a leader's log up to this index.
    */
   readonly repairIndex: LogIndex;
   /**

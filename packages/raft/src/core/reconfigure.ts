@@ -105,9 +105,9 @@ function appendConfiguration(state: RaftState, configuration: Configuration): Lo
 }
 
 /**
- * Leader: acts once when the current configuration is committed. The current leader ends the joint
- * phase, so a change continues after its first leader is lost. Call this after every step that may
- * have moved the commit index.
+ * On the leader, continues a membership change once its configuration entry is committed: leaves
+ * the joint configuration, even one that an earlier leader began, or steps down if no longer a
+ * voter. Call this whenever the commit index may have advanced.
  */
 export function settleConfiguration(state: RaftState): void {
   if (state.role !== 'leader') return;

@@ -157,7 +157,6 @@ export function quorumShortage(state: RaftState): number {
   const { id: self, progress, configuration } = state;
   const shortages = Array.from(progress, ([id, { shortage }]) => (id === self ? 0 : shortage));
   const worst = Math.max(state.shortage, ...shortages);
-  // No member has reported low disk space, though a new leader may not have heard from all.
   if (worst === 0) return 0;
   const headroom = quorumIndex(configuration, (id) => {
     if (id === self) return worst - state.shortage;
@@ -187,7 +186,7 @@ export function advanceCommit(state: RaftState): void {
   }
   assert(state.uncommittedBytes >= 0);
   log.commitTo(index);
-  // This commit may have readmitted a follower whose acknowledgements now count, so check again.
+  // Repeat: this commit may have made a rejoining follower count towards the quorum again.
   advanceCommit(state);
 }
 
@@ -203,7 +202,7 @@ export function ownEntriesWritten(state: RaftState, index: LogIndex): void {
 export function handleAppendEntries(state: RaftState, request: AppendEntries): void {
   const { log } = state;
   if (request.prevLogIndex < log.commitIndex) {
-    // A stale request. Report the commit index, up to which we match every later leader's log.
+    // The request is stale. Report a match up to our commit index: the leader has those entries.
     state.agreedIndex = Math.max(state.agreedIndex, log.commitIndex);
     respondToAppend(state, request.from, { success: true, matchIndex: log.commitIndex });
     return;
@@ -282,9 +281,8 @@ export function handleHeartbeat(state: RaftState, heartbeat: Heartbeat): void {
 }
 
 /**
- * Marks the log as damaged. A heartbeat's commit index never exceeds what this node acknowledged to
- * this leader. So a durable entry is missing: recovery must have taken it for a torn end of the log
- * (pitfall 9).
+ * Marks the log as damaged when a heartbeat's commit index is beyond its end. That index covers
+ * only entries that we acknowledged, so recovery must have dropped one as a torn write (pitfall 9).
  */
 function noteLoss(state: RaftState, heartbeat: Heartbeat): void {
   state.repairIndex = heartbeat.lastLogIndex;

@@ -1,7 +1,7 @@
 /**
- * The vote floor that restricts nothing. A vote floor is the least log position that a candidate
- * needs for our vote. A node restored from an old copy needs one: judging by its own log, it could
- * elect a leader that lacks committed entries. Refusing a vote is always safe.
+ * A vote floor is the least log position that a candidate needs for our vote. A node restored from
+ * an old copy needs one: judging by its own log, it could elect a leader that lacks committed
+ * entries. Refusing a vote is always safe. `NO_FLOOR` restricts nothing.
  */
 import type { LogPosition } from './message';
 

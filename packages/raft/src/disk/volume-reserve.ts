@@ -76,7 +76,7 @@ export class VolumeReserve {
     return this.#space.freeBytes - sizeBytes >= this.#workBytes / 2;
   }
 
-  /** The free space that can be used before the volume is low on space. */
+  /** Bytes that can still be written before the volume's space level drops below `ample`. */
   get unneededBytes(): number {
     return this.#level === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
   }
@@ -136,8 +136,8 @@ export class VolumeReserve {
     const stepBytes = Math.ceil(this.#reserveBytes / STEPS);
     const missingBytes = this.#workBytes - freeBytes;
     if (missingBytes > 0) {
-      // V3: release no space while another process fills the volume fast, as it would take that
-      // too.
+      // V3: do not shrink the ballast file while another process is quickly filling the volume,
+      // because that process would consume the released space.
       const isFilling = freeBytesBefore - freeBytes > stepBytes && freeBytes > FULL_BYTES;
       if (!isFilling && heldBytesBefore > 0) this.#heldBytes = volume.release(missingBytes);
     } else if (heldBytesBefore < this.#reserveBytes && this.#spareBytes >= stepBytes) {

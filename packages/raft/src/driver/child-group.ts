@@ -16,18 +16,18 @@ const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConf
 export interface ChildSeed {
   readonly manifest: SnapshotManifest;
   readonly files: readonly KeptFile[];
-  /** The ids of the voters' logs at the split. A node with another id has lost its disk since. */
+  /** The voters' WAL ids at the split. A voter with an unlisted id has since lost its disk. */
   readonly incarnations: readonly string[];
   /** Entries that follow the snapshot in the log of the child. See {@link recoveryEntries}. */
   readonly entries: readonly Entry[];
 }
 
 /**
- * Returns the first WAL write of a Raft group created by a split. Without a snapshot the replica
- * knows no voters, so it can never lead with its empty state.
+ * Returns the first WAL write of a Raft group created by a split. If `snapshot` is null, the
+ * replica starts with no voters configured, so it cannot become leader with its empty state.
  *
- * @param isKnownLog true if this node has the same WAL as at the split. Otherwise it may have lost
- *   a vote in the new group, so it abstains if its WAL replaces a lost disk.
+ * @param isKnownLog true if this node still has the WAL that it had at the split. A node that has
+ *   lost its disk since may have forgotten a vote in the new group, and so must abstain.
  */
 export function firstWriteOf(
   group: string,

@@ -3,12 +3,12 @@ import type { Clock } from '@azimuth/common';
 import type { NodeId } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 
-/** The time in which all followers notice that the connections of their leader have ended. */
+/** Delay before the first campaign, so that all followers notice the leader's disconnect. */
 const EARLY_ELECTION_MS = 10;
 /** Stagger between the voters' campaigns, which avoids split votes. */
 const STEP_MS = 50;
 const ROUNDS = [1, 2, 4];
-/** The apply backlog above which a node campaigns last: about a quarter second of work. */
+/** A node with more unapplied entries than this (about 250 ms of work) campaigns last. */
 const APPLY_LAG_MAX = 2_000;
 
 /**
@@ -23,7 +23,7 @@ export function scheduleEarlyElection(
   campaign: () => void,
 ): void {
   const voters = node.membership().configuration.voters.filter((id) => id !== lost);
-  // A node that has much to apply would serve late, so it comes after all others.
+  // A node with many unapplied entries would be slow to serve as leader, so it campaigns last.
   const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
   const rank = isLagging ? voters.length : voters.filter((id) => id < node.id).length;
   // Schedule retries at growing intervals, in case of a split vote or a premature pre-vote.
@@ -31,7 +31,7 @@ export function scheduleEarlyElection(
   for (const slowness of ROUNDS) {
     const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
     clock.schedule(EARLY_ELECTION_MS + turn * STEP_MS, () => {
-      // A new term means that an election is syncing its votes. Only the last retry interrupts it.
+      // If the term has advanced, an election is under way. Only the last retry may disrupt it.
       if (node.leader === null && (node.term === term || slowness === ROUNDS.at(-1))) campaign();
     });
   }

@@ -33,7 +33,7 @@ export class FailureDetector {
     if (wasSuspected) this.#onChange(peer, false);
   }
 
-  /** Stops tracking a peer that closed its connection: its silence suggests no zone outage. */
+  /** Stops tracking a peer that closed its connection, so that it is not suspected of hanging. */
   excuse(peer: NodeId): void {
     if ((this.#ticks.get(peer) ?? 0) < this.#ticksMax) this.#ticks.delete(peer);
   }

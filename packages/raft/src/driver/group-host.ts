@@ -6,7 +6,6 @@ import type { SnapshotResponse, SnapshotRequest } from '../transport/transport';
 import type { ChildSeed } from './child-group';
 import type { Finding } from './state-machine';
 
-/** The services of the driver that a group uses. */
 export interface GroupHost {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -24,7 +23,6 @@ export interface GroupHost {
    * @param isCatchingUp the member responds, and receives entries or a snapshot
    */
   mayKeepLog(isCatchingUp: boolean): boolean;
-  /** Returns the free space level of this node's volume. */
   spaceLevel(): SpaceLevel;
   /** Whether this many bytes can be written to the volume without harming other work. */
   hasSpaceFor(sizeBytes: number): boolean;
@@ -34,7 +32,7 @@ export interface GroupHost {
   fail(error: unknown): void;
   /** True when this node has a durable replica of the group, or has dropped one. */
   hasGroup(name: string): boolean;
-  /** Whether to start an empty replica of a split-off group, if a snapshot skipped the split. */
+  /** Whether to open an empty replica of a split-off Raft group when this node missed the split. */
   wantsChild(name: string): boolean;
   /** Starts a split-off Raft group's replica. Without `seed`, its leader must send a snapshot. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;

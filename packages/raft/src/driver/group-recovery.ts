@@ -26,7 +26,7 @@ export interface GroupRecoveryOptions {
   readonly whenEmpty: WalOptions['whenEmpty'];
   /** True after a clean shutdown. State machines skip fsync, so otherwise they are rebuilt. */
   readonly wasCleanShutdown: boolean;
-  /** True if the state machines were emptied as a precaution, so that is no sign of corruption. */
+  /** True if the state machines were emptied as a precaution, rather than found corrupt. */
   readonly isStateSuspected?: boolean;
   readonly logger: Logger;
   /** Receives reports of corruption that is being repaired. */
@@ -71,11 +71,11 @@ export class GroupRecovery {
     const log = this.#log.group(group.name);
     if (isMarkedForRebuild) await this.#forgetMarked(group);
     const { wasCleanShutdown, isStateSuspected = false } = this.#options;
-    // Check for a missing snapshot before the reset, so that a sole voter keeps its state.
+    // Check for a lost snapshot first, so that a sole voter throws before its state is reset.
     if (!wasCleanShutdown && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
       await this.#forget(group, new StoreError('STATE_CORRUPT', { snapshot: 'none' }));
     }
-    // After a clean shutdown, an empty state means that it was discarded as corrupt.
+    // A state machine that is empty after a clean shutdown was discarded as corrupt.
     const isSuspected =
       isStateSuspected || (wasCleanShutdown && group.stateMachine.lastApplied() === 0);
     await this.#keepOrResetState(group, log);
@@ -106,7 +106,7 @@ export class GroupRecovery {
       this.#options.logger.info({ group: name, reason }, 'rebuilding the state of a group');
       await stateMachine.reset();
     } else if (stateMachine.lastApplied() === 0 && log.lastIndex() > 0 && !isDamaged) {
-      // The state was corrupt when it was opened, or it was emptied before.
+      // The log has entries but the state machine is empty, so it was found corrupt or was reset.
       const finding = { group: name, problem: 'state', remedy: 'local' } as const;
       if (isStateSuspected) this.#options.onFinding?.({ ...finding, isPrecaution: true });
       else if (wasCleanShutdown) this.#options.onFinding?.(finding);
@@ -135,14 +135,14 @@ export class GroupRecovery {
         await this.#requireIntactFiles(group, snapshot);
       }
       await restoreSnapshot(stateMachine, store, snapshot);
-      // A compaction may have copied the corruption into a file whose checksum is right.
+      // Verify each record too: a compaction can copy corrupt data into a file that looks intact.
       if (isSuspected) await stateMachine.verify?.();
     }
   }
 
   /**
-   * Verifies a snapshot before it replaces a corrupt state, whose files it shares by hard links. A
-   * sole voter has no better copy, so it skips this and relies on the record checksums.
+   * Verifies a snapshot before it replaces a corrupt state: the two share hard-linked files. A sole
+   * voter cannot fetch another snapshot, so it skips this and relies on per-record checksums.
    */
   async #requireIntactFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
     if (isMajority(this.#options.nodeId, await this.#lastConfiguration(name))) return;

@@ -33,7 +33,7 @@ type Compaction =
   /** The snapshot is saved. The next WAL write truncates the log's prefix up to `logStart`. */
   | { readonly kind: 'cutting'; readonly logStart: SnapshotMark };
 
-/** What a compaction leaves of the log before its snapshot, from the most to the least. */
+/** How many entries before its snapshot a Raft log compaction retains, from most to fewest. */
 const CUTS = ['keep-trailing', 'keep-needed', 'keep-nothing'] as const;
 type Cut = (typeof CUTS)[number];
 
@@ -59,7 +59,7 @@ export class GroupSnapshots {
     receivedBytes: 0,
     sizeBytes: 0,
   };
-  /** Bytes of the newest snapshot that compactions will rewrite, and so need space twice. */
+  /** Extra disk space needed when database compactions rewrite files that the snapshot pins. */
   rewrittenBytes = 0;
   /** The members whose snapshot transfer is running or can be resumed. */
   readonly receivers = new Set<NodeId>();
@@ -75,7 +75,7 @@ export class GroupSnapshots {
   #requested: Cut | null = null;
   /** Forces a new snapshot even without new entries, because the state's files have changed. */
   #isRenewalDue = false;
-  /** Where the log would start if no member needed its entries. */
+  /** The index up to which the log will be compacted once no lagging follower needs it. */
   #deferredStart: LogIndex | null = null;
   /** Members that will need a snapshot anyway, so no log is kept until they respond. */
   readonly #givenUp = new Set<NodeId>();
@@ -94,11 +94,11 @@ export class GroupSnapshots {
     this.#store = store;
     this.#reclaimer = new SpaceReclaimer(group.stateMachine);
     if (store.newest !== null) this.#setNewest(store.newest);
-    // The log's snapshot is lost. Make a new one, for crash recovery and for lagging followers.
+    // If the snapshot at the log's start is lost, take a new one: recovery and followers need it.
     if ((store.newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
   }
 
-  /** Forces a log compaction. Of several requests, the one that retains least wins. */
+  /** Requests a log compaction. Of several pending requests, the most aggressive `cut` wins. */
   request(cut: Cut): void {
     if (this.#requested === null || CUTS.indexOf(cut) > CUTS.indexOf(this.#requested)) {
       this.#requested = cut;
@@ -134,7 +134,7 @@ export class GroupSnapshots {
     if (await this.#reclaimer.work(this.#nowMs)) this.#renew('keep-nothing');
   }
 
-  /** Links the state into a snapshot, which completes in the background. Apply must be paused. */
+  /** Hard-links the state's files to start a background snapshot. Pause applying entries first. */
   async compact(): Promise<void> {
     const { stateMachine } = this.#group;
     const index = stateMachine.lastApplied();
@@ -237,7 +237,7 @@ export class GroupSnapshots {
     if (this.#neededIndex() >= start) this.#cutLog(start, 'keep-needed');
   }
 
-  /** Schedules truncating the log up to the snapshotted `index`, less what `cut` retains. */
+  /** Schedules log compaction up to the snapshot at `index`. `cut` says which entries to keep. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
     // Remove at least half of the entries. Otherwise the log would grow with each snapshot.
@@ -277,7 +277,7 @@ export class GroupSnapshots {
 
   /** The driver calls this once the log durably starts at `start`. */
   logStarted(start: SnapshotMark): void {
-    // The leader's snapshots also move the start of the log.
+    // End the compaction only if `start` is its own, and not that of a snapshot from the leader.
     if (this.logStart === start) this.#compaction = NO_COMPACTION;
   }
 
@@ -293,7 +293,7 @@ export class GroupSnapshots {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
         const chunk = await this.#store.read(file, offset);
-        // Checksum sequential reads here too: the receiver cannot repair our corrupt file.
+        // Checksum a file that is read in order, so that this node notices its own corruption.
         if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
         const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
         sum = { fileId, offset: offset + chunk.length, checksum };
@@ -360,7 +360,7 @@ export class GroupSnapshots {
     return false;
   }
 
-  /** Marks the snapshots as corrupt and stops serving them: the live state may depend on `file`. */
+  /** Reports a corrupt snapshot file, and stops serving snapshots, as new ones may include it. */
   async #noteCorruption(file: SnapshotFile): Promise<void> {
     this.#report(file.name);
     this.#rejectPinRequests(corrupt());
@@ -368,9 +368,9 @@ export class GroupSnapshots {
   }
 
   /**
-   * Handles a corrupt file. With two other voters, the replica gives up leadership until
-   * `IntegrityGuard` rebuilds it, but keeps its log and vote, as a peer may be empty right now.
-   * With fewer, it is the best copy there is, and continues if all its records are intact.
+   * Handles a corrupt snapshot file. With three or more voters, this replica gives up leadership
+   * until `IntegrityGuard` rebuilds it. It keeps its log and vote, in case a peer has lost its own.
+   * With fewer voters, it keeps running if all its records are intact.
    */
   #containCorruption(): void {
     const node = this.#node;
@@ -406,7 +406,8 @@ export class GroupSnapshots {
 
   async #replaceCorrupt(file: SnapshotFile): Promise<void> {
     await this.#noteCorruption(file);
-    // Flush first: a corrupt LevelDB log must not get a fresh checksum, as reads cannot detect it.
+    // Flush first, to retire LevelDB's log file. If that file is the corrupt one, the new snapshot
+    // would otherwise give it a valid checksum.
     await this.#group.stateMachine.flush?.();
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');

@@ -45,11 +45,12 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly children?: {
     /** The Raft groups created at bootstrap. The driver opens those that it has not dropped. */
     readonly initial?: readonly string[];
-    /** Whether to start a split-off group empty if a snapshot skipped the split. Default: true. */
+    /** Whether to host a split-off Raft group when this node missed the split. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
-     * Opens the state of a group. The owner of the driver closes it. After a crash, it also gets
-     * the index at which the log starts, and may then empty a state that a snapshot will replace.
+     * Opens a Raft group's state machine, which the driver's owner must close. `crashedLogStart` is
+     * the log's start index, given after a crash: state that a snapshot will replace may be
+     * emptied.
      */
     readonly open: (group: string, crashedLogStart?: number) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;
@@ -74,12 +75,12 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly silenceMs?: number;
   /** Called when the suspicion of a peer begins and ends. */
   readonly onSuspicion?: (peer: NodeId, isSuspected: boolean) => void;
-  /** Returns false for a message that Raft must not see. */
+  /** Filters incoming Raft messages: returns false to drop one. */
   readonly admits?: (group: string, node: RaftNode, message: Message) => boolean;
   readonly compactionBytesMin?: number;
   /** Log bytes beyond the snapshot at which proposals fail. Default: 6 × `compactionBytesMin`. */
   readonly logBytesMax?: number;
-  /** The log of all groups may grow to this size for a member that is down. */
+  /** Most log bytes, over all Raft groups, retained so that a member that is down can catch up. */
   readonly keptLogBytes?: number;
   readonly trailingEntries?: number;
   readonly wal?: Pick<WalOptions, 'segmentBytesMax' | 'cacheBytesMax' | 'groupBytesTarget'>;
@@ -97,7 +98,7 @@ export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
 export const KEPT_LOG_BYTES = 1024 * 1024 * 1024;
 /** Multiplies `keptLogBytes` for a member that is catching up, so its transfer is not wasted. */
 const CATCH_UP_FACTOR = 8;
-/** Default log limit, in snapshot intervals. It applies backpressure and bounds startup replay. */
+/** Default Raft log size limit, as a multiple of the log growth between two snapshots. */
 const LOG_SNAPSHOTS_MAX = 6;
 const TRAILING_ENTRIES = 4096;
 
@@ -115,7 +116,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #ticker: Ticker;
   /** Per Raft group, even one not opened yet: the least log position that earns our vote. */
   readonly #floors = new Map<string, LogPosition>();
-  /** Raft groups that exist on disk or were dropped, which a replayed split must not recreate. */
+  /** Raft groups that exist or once existed on this node. Replaying a split skips creating them. */
   readonly #children = new Set<string>();
   /** Queued WAL writes from outside the Ready loop. The WAL takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
@@ -270,8 +271,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Starts an empty replica, to which the leader will send the group. Does nothing while a group of
-   * this node splits, because the split may make that very replica.
+   * Starts an empty replica of a Raft group, for its leader to fill. Does nothing while a local
+   * group is splitting, because the split may create the same replica.
    */
   async openGroup(name: string): Promise<void> {
     const isSplitting = [...this.#groups.values()].some((group) => group.isSplitting);
@@ -334,8 +335,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Verifies the whole log once, while it is in use. If it is corrupt, every group is compacted.
-   * The state machines have the effect of the entries, so the corrupt segment can be deleted.
+   * Verifies the whole WAL while it is in use. If it is corrupt, every Raft group takes a snapshot
+   * and compacts its log, so that the corrupt segment can be deleted.
    */
   async verifyLog(throttle: (bytes: number) => Promise<void>): Promise<void> {
     if (this.#state !== 'running' || this.#storage === null) return;
@@ -458,7 +459,10 @@ export class MetadataDriver implements TransportReceiver {
     };
   }
 
-  /** Creates and starts a replica. For crash safety: first snapshot, then log, then state. */
+  /**
+   * Creates and starts a replica. To survive a crash, it writes the snapshot, then the log, and
+   * then the state machine.
+   */
   async #addChild(wal: Wal, name: string, seed: ChildSeed | null): Promise<void> {
     const { openSnapshotDisk, random, disk, logger } = this.#options;
     const children = required(this.#options.children, 'options for children');
@@ -470,7 +474,7 @@ export class MetadataDriver implements TransportReceiver {
     await this.#enqueueWrite(() =>
       wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
     );
-    // The child is durable now, so the parent may resume applying entries.
+    // The new Raft group is durable, so the group that it split from may resume applying entries.
     this.#children.add(name);
     this.#wake();
     const recovery = new GroupRecovery(

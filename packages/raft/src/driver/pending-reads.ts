@@ -5,7 +5,6 @@ import type { LogIndex } from '../core/message';
 import type { RaftNode } from '../core/raft-node';
 import type { ReadState } from '../core/ready';
 
-/** A caller that waits for the group. */
 export interface Waiting {
   readonly resolve: () => void;
   readonly reject: (error: StoreError) => void;

@@ -311,7 +311,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   async #addChild({ name, start }: ChildGroup): Promise<void> {
     const { host, node, log, store } = this.#require();
-    // A snapshot from the leader has taken this replica past the split.
+    // If a snapshot took us past the split, we cannot clone its state, so start the child empty.
     if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
     let pin: SnapshotPin;
     try {
@@ -433,14 +433,14 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       : { ...entry, data: NO_COMMAND };
   }
 
-  /** Persists operators' commands to skip an entry. Returns the first that came too late (H3). */
+  /** Persists the skip commands in `entries`. Returns the first whose target is applied (H3). */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
     for (const entry of entries) {
       const target = decodeSkip(entry);
       if (target === null || skipped.has(target)) continue;
       const isApplied = target.index <= this.stateMachine.lastApplied();
-      // A sole voter that has applied the entry ignores the skip: it has no peer to diverge from.
+      // A sole voter ignores a request to skip an entry it has applied: no other voter can diverge.
       if (isApplied && isMajority(node.id, node.membership().configuration)) continue;
       await skipped.add(target);
       if (!isApplied) continue;
@@ -459,7 +459,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.#reads.rejectAll(required(this.#halted(), 'halt'));
   }
 
-  /** Searches later committed entries for an order to skip the failed one, and resumes (H2). */
+  /** Resumes a halted replica if a later committed entry says to skip the failed entry (H2). */
   async #searchSkip(halt: Halt): Promise<void> {
     const { node, host, skipped } = this.#require();
     const entries = node.committedEntries(APPLY_BYTES_MAX, halt.searchedIndex);

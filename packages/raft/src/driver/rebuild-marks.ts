@@ -24,10 +24,7 @@ export async function groupsToRebuild(disk: LogDisk): Promise<ReadonlySet<string
   return new Set(names.map((name) => name.slice(PREFIX.length)));
 }
 
-/**
- * Removes the mark. Call this only after the group was dropped. If startup is interrupted before,
- * the next startup drops the group again.
- */
+/** Deletes the marker file that requests a rebuild. Call only after the replica was dropped. */
 export async function removeRebuildMark(disk: LogDisk, group: string): Promise<void> {
   await disk.remove(`${PREFIX}${group}`);
   await disk.syncDirectory();

@@ -2,7 +2,7 @@ import type { Entry, LogPosition } from '../core/message';
 import type { LogDisk } from '../disk/log-disk';
 import { createMark } from './rebuild-marks';
 
-/** Format of a log entry that orders a skip. No other kind of entry starts with a zero byte. */
+/** A log entry that tells replicas to skip an earlier entry. Only these start with a zero byte. */
 const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
 const MARK = /^skipped-(.+)-\d+-\d+$/;
 
@@ -18,8 +18,9 @@ export function decodeSkip({ data }: Entry): LogPosition | null {
 }
 
 /**
- * The entries that an operator has skipped, as empty files beside the log. Replay reaches such an
- * entry before its skip order, and must skip it even if a newer build could apply it.
+ * Records the log entries that an operator has skipped, as empty files beside the log. Replay needs
+ * these files because it reaches an entry before the later entry that says to skip it. The entry
+ * must stay skipped even if a newer build could apply it.
  */
 export class SkippedEntries {
   readonly #disk: LogDisk;

@@ -28,7 +28,7 @@ export class SpaceReclaimer {
 
   /** Runs one reclaim step. Returns true when the round is done and a snapshot should follow. */
   async work(nowMs: number): Promise<boolean> {
-    // Restart a round that was suspended because the volume had enough free space again.
+    // Calls stop while the volume has enough free space. After such a gap, start a new round.
     if (nowMs > this.#nextMs + PAUSE_MS) this.#round = null;
     const round = (this.#round ??= { startedMs: nowMs, index: this.#machine.lastApplied() });
     this.#nextMs = nowMs + STEP_MS;

@@ -17,7 +17,7 @@ export interface ChildGroup {
   readonly name: string;
   /** The split point in the parent's log; null if the parent has split again since. */
   readonly start: {
-    /** The child starts with the state of its parent after this entry. */
+    /** The new Raft group starts with its parent group's state as of this log index. */
     readonly index: LogIndex;
     /** The ids of the voters' logs at the split. A node with another id has lost its disk since. */
     readonly incarnations: readonly string[];
@@ -32,11 +32,11 @@ export interface StateMachine {
   /** The index of the last applied entry. 0 for an empty state. */
   lastApplied(): LogIndex;
   /**
-   * Applies `entries`, which directly follow `lastApplied`. Returns one result per entry, in order.
-   * A refused command is a result, not an exception. It stops after an entry that starts a child.
+   * Applies `entries`, which directly follow `lastApplied`, and returns their results in order. A
+   * refused command is a result, not an exception. Stops after an entry that splits the Raft group.
    *
    * @param onResult may get a result before the state is written. The entry is durable in the log,
-   *   and a read that begins afterwards waits for `lastApplied`. One that is under way may miss it.
+   *   and later reads wait for `lastApplied`. A read already in progress may miss the entry.
    * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
   apply(entries: readonly CommittedEntry[], onResult?: ResultListener): Promise<readonly unknown[]>;
@@ -80,7 +80,6 @@ export type Finding = Omit<MetadataFinding, 'foundMs'>;
 
 export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
 
-/** A Raft group's snapshot statistics since startup. */
 export interface SnapshotCounts {
   count: number;
   durationMs: number;

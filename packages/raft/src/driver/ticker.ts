@@ -5,7 +5,7 @@ import type { NodeId } from '../core/message';
 
 /** How long a cluster stays active after its last request, change or fault, before it quiesces. */
 export const QUIESCE_AFTER_MS = 3_000;
-/** Maximum number of times that a node wakes its peers within one active period. */
+/** Maximum wake-up calls that a node sends to its peers per `quiesceAfterMs`. */
 const WAKES_PER_ACTIVE_PERIOD = 3;
 /** When a quiesced peer's message is overdue. It sends one every `BEAT_MS`. */
 const OVERDUE_MS = BEAT_MS + 200;
@@ -75,7 +75,7 @@ export class Ticker {
     this.wake();
   }
 
-  /** On the root leader, forwards a peer's wake-up to all nodes before they can quiesce again. */
+  /** Called on the root leader when a peer reports activity, to keep all nodes from quiescing. */
   relay(): void {
     this.#isRelayDue = true;
     this.unquiesce();

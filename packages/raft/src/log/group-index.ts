@@ -20,7 +20,7 @@ export interface LogSlot {
 
 /** The index of one group's log in the WAL. All entries in it are durable. */
 export class GroupIndex implements GroupLog {
-  /** True from when this node gives up its replica until the group is written again. */
+  /** True once this node has dropped its replica of the Raft group, until the next log write. */
   isDropped = false;
   droppedAt: LogPosition | undefined;
   readonly #cacheBytesMax: number;
@@ -32,7 +32,7 @@ export class GroupIndex implements GroupLog {
   #starts: number[] = [];
   #endBytes = 0;
   #cachedBytes = 0;
-  /** The first slot that may still have its entry in memory. */
+  /** The lowest position in `#slots` whose log entry may still be cached in memory. */
   #cachedFrom = 0;
 
   constructor(hardState: HardState, snapshot: StartMark, cacheBytesMax: number) {
@@ -127,7 +127,7 @@ export class GroupIndex implements GroupLog {
     this.#snapshot = mark;
   }
 
-  /** Empties the log. The group abstains until a leader has sent the old entries again. */
+  /** Empties the log. This replica does not vote until a leader has resent the lost entries. */
   forget(configuration: ConfigurationRecord): void {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };

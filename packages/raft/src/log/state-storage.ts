@@ -15,7 +15,7 @@ export interface GroupState extends HardState {
   readonly ackedIndex: LogIndex;
   /** True if this node has left the Raft group and deleted its replica. */
   readonly isDropped?: boolean;
-  /** Where the log ended when it was last dropped. */
+  /** The last log position when this node last deleted its replica of the Raft group. */
   readonly droppedAt?: LogPosition;
 }
 
@@ -35,7 +35,7 @@ export interface NodeState {
 
 export const STATE_FILE_NAME = 'raft-state';
 const NEW_FILE_NAME = 'raft-state.new';
-/** Format version of the state file and of the segments, whose own version is not checksummed. */
+/** Format version of the state file and WAL segments. Stored here, where a checksum covers it. */
 const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;
@@ -104,8 +104,8 @@ export class StateStorage {
   }
 
   /**
-   * Rewrites and syncs the state loaded at startup, which may be only in the page cache. It does so
-   * in place, because the file's other version may be the only durable one.
+   * Makes the state loaded at startup durable, as it may be only in the page cache. The file holds
+   * two versions; this overwrites the loaded one, because the older may be the only durable one.
    */
   saveAgain(state: NodeState): Promise<void> {
     return this.#write(this.#sequence, state);

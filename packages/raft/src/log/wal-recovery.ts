@@ -25,22 +25,22 @@ export interface WalScan {
   readonly condition: 'intact' | 'torn' | 'damaged';
   /** The end of the valid part of the last segment. Only for `torn` and `intact`. */
   readonly endOffset: number;
-  /** The last batch or segment header, ending at `endOffset`. All before it is known durable. */
+  /** The bytes of the last batch or segment header. Only these may not have been synced yet. */
   readonly lastWrite: Buffer;
   readonly lastBatch: number;
   readonly lastCrc: number;
-  /** The largest index that was seen for each group, also after the corruption. */
+  /** The highest log index found for each Raft group, including records beyond any corruption. */
   readonly maxIndex: ReadonlyMap<string, LogIndex>;
 }
 
 interface Fault {
-  /** The batch that contains the first unreadable byte. */
+  /** The number of the WAL write batch that contains the first unreadable byte. */
   readonly batch: number;
   /** True if later data proves that the batch was synced: corruption, rather than a torn write. */
   isProven: boolean;
 }
 
-/** Reads all segments of the epoch in order and passes every readable record to `visit`. */
+/** Reads the WAL's current segments in order, and passes every readable record to `visit`. */
 export async function scanWal(
   disk: LogDisk,
   state: NodeState,
@@ -77,7 +77,7 @@ class Scanner {
   #lastCrc = 0;
   #lastBatch = 0;
   #isBatchComplete = true;
-  /** The header of the current segment does not continue the log. */
+  /** True if the current segment's header is invalid or does not chain to the previous segment. */
   #isHeaderBad = false;
   /**
    * The records of a batch whose end was not found yet. They count only if the batch is complete,
@@ -94,7 +94,7 @@ class Scanner {
 
   scan(segment: WalSegment): void {
     const previous = this.#segments.at(-1);
-    // A new segment is created only after all earlier data is synced.
+    // Earlier segments were synced before this one was created, so a fault there is no torn write.
     if (this.#fault !== null) this.#fault.isProven = true;
     this.#segments.push(segment);
     const bytes = segment.file.read(0, segment.file.sizeBytes);
@@ -169,7 +169,7 @@ class Scanner {
     this.#maxIndex.set(record.group, Math.max(this.#maxIndex.get(record.group) ?? 0, record.index));
     this.#open.push([segment, record]);
     if (!record.isLastOfBatch) return;
-    // Do not index a batch with a hole while it may still be truncated as a torn write.
+    // Index no batch after unreadable bytes that may be a torn write: it may yet be truncated.
     if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
       this.#lastWrite = bytes.subarray(this.#complete.offset, record.offset + record.sizeBytes);

@@ -15,7 +15,6 @@ export function parseSegmentName(name: string): { epoch: number; number: number 
   return match === null ? null : { epoch: Number(match[1]), number: Number(match[2]) };
 }
 
-/** An open file of the log. */
 export interface WalSegment {
   readonly number: number;
   readonly name: string;

@@ -50,7 +50,7 @@ export interface WalOpening {
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 const CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const GROUP_BYTES_TARGET = 24 * 1024 * 1024;
-/** Most WAL batches between saves of the last batch number, by which startup spots a lost tail. */
+/** The latest batch number is saved at least this often, so startup detects a truncated WAL. */
 const BATCHES_PER_CHECKPOINT = 256;
 
 /**
@@ -195,7 +195,8 @@ export class Wal {
       await work();
       this.#endWriting('ready');
     } catch (error) {
-      // This error came before any sync, so the durable data is still known.
+      // Do not fence the WAL for DISK_FULL: it occurs before any sync, so no synced data is in
+      // doubt.
       if (hasCode(error, 'DISK_FULL')) {
         this.#endWriting('ready');
         throw error;
@@ -223,7 +224,7 @@ export class Wal {
       isStateChanged ||= write.hardState !== null || write.snapshot !== null;
       isCompacted ||= write.snapshot !== null;
     }
-    // Entries after a new snapshot are only valid once its mark is durable.
+    // Persist a new snapshot's log position first: the entries after it are invalid without it.
     if (isCompacted) await this.#saveState();
     const saved = isStateChanged && !isCompacted ? this.#saveState() : undefined;
     // Wait for both, also when one fails. No write may continue after the failure is reported.
@@ -260,8 +261,8 @@ export class Wal {
 
   async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
-      // A later startup may find records of the old log again. They either fit after the new log's
-      // entries or are skipped, because the term of the previous entry is checked.
+      // The dropped records may stay in the WAL and be replayed at startup. That is safe, because
+      // replay skips each record whose previous term does not match the new log.
       emptyIndex();
       await this.#saveState();
       await this.#dropSegments();
@@ -297,14 +298,13 @@ export class Wal {
     assert(this.#phase !== 'writing', 'one write at a time');
     if (this.#phase !== 'ready' || this.#state.isIntact()) return true;
     await this.#writeAlone(async () => {
-      // Each save replaces the older version, so two saves renew both.
+      // The state file holds two versions and a save overwrites one, so save twice to repair both.
       await this.#saveState();
       await this.#saveState();
     });
     return false;
   }
 
-  /** The size of all segments. */
   get sizeBytes(): number {
     return this.#segments.reduce((sum, segment) => sum + segment.endOffset, 0);
   }
@@ -315,7 +315,7 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // Skip logs of above-average size: they compact by themselves, or are kept for a slow member.
+    // Skip larger-than-average logs: their size triggers compaction, unless a follower needs them.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -457,7 +457,7 @@ export class Wal {
       };
     }
     this.#batchesSinceCheckpoint = 0;
-    // Reset the batch number of an empty WAL, or startup would report the last batch as lost.
+    // Startup reports corruption if the WAL lacks batch `ackedBatch`, so save 0 for an empty WAL.
     if (this.sizeBytes === this.#segments.length * SEGMENT_HEADER_BYTES) this.#batch = 0;
     await this.#state.save({
       epoch: this.#epoch,
@@ -483,9 +483,9 @@ export class Wal {
   }
 
   /**
-   * Truncates a torn tail or rewrites a corrupt log. The last entries and vote may be only in the
-   * page cache, yet will be acknowledged. A sync is not enough: after a failed one, Linux marks the
-   * pages clean (pitfall 10). So the same bytes are written again in place.
+   * Truncates a torn tail or rewrites a corrupt log. Also rewrites the last entries and the vote,
+   * which may be only in the page cache. A sync alone could miss them, because Linux marks pages
+   * clean after a failed sync (pitfall 10).
    */
   async #repair(stored: NodeState, scan: WalScan): Promise<void> {
     await this.#state.saveAgain(stored);
@@ -506,7 +506,7 @@ export class Wal {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
     if (group.isDropped) return;
-    // This entry is compacted away, but it overwrote all later ones when written, so replay that.
+    // Writing this entry truncated the log after it. Redo that, even if it is now compacted.
     if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
@@ -515,8 +515,8 @@ export class Wal {
   }
 
   /**
-   * Marks every Raft group as damaged, since any may have lost records. Each abstains until its log
-   * matches a leader's up to the last entry that it is known to have had.
+   * Marks every Raft group as damaged after WAL corruption, since any may have lost entries. A
+   * damaged replica does not vote until a leader has restored its log up to `repairIndex`.
    */
   #markDamaged(stored: NodeState, maxIndex: ReadonlyMap<string, LogIndex>): void {
     for (const [name, group] of this.#groups) {
@@ -558,7 +558,8 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
-      // One batch per record, or corruption among them would look like a torn tail.
+      // Give each record its own batch: recovery takes corruption in the last batch for a torn
+      // write.
       this.#batch += 1;
       this.#chain = encodeRecord(
         target,
@@ -596,8 +597,8 @@ async function hasLog(disk: LogDisk): Promise<boolean> {
 }
 
 /**
- * True when a segment was ever written to. A first segment without records is different: that start
- * was interrupted before the state file existed, so the node had promised nothing.
+ * True if a WAL record was ever written. An empty first segment does not count: it remains when the
+ * node's first startup is interrupted, before the node has voted or acknowledged anything.
  */
 async function hasRecords(disk: LogDisk, names: readonly string[]): Promise<boolean> {
   for (const name of names) {
@@ -641,7 +642,7 @@ async function createSegment(
   return { number, name, file, endOffset: SEGMENT_HEADER_BYTES, liveEntries: 0 };
 }
 
-/** Raises the current term to the last entry's, which a crash may have left durable before it. */
+/** Raises `currentTerm` to the last entry's term: a crash may persist an entry but not its term. */
 function adoptLastTerm(group: GroupIndex): void {
   const term = group.term(group.lastIndex()) ?? 0;
   const hardState = group.hardState();

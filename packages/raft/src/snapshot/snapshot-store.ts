@@ -17,9 +17,9 @@ const CHUNK_BYTES = 4 * 1024 * 1024;
 const CHECKSUM_PIECE_BYTES = 1024 * 1024;
 /** Files checksummed concurrently. Few, to leave I/O threads for the WAL. */
 const FILES_IN_PARALLEL = 2;
-/** Hard links created concurrently. Apply is paused meanwhile, and each awaits the event loop. */
+/** Hard links created concurrently, to shorten the time for which a snapshot pauses apply. */
 const LINKS_IN_PARALLEL = 16;
-/** Attempts to link the state's files. Rarely, a compaction deletes one after it was listed. */
+/** Maximum attempts to hard-link a snapshot's files, as a compaction may delete one meanwhile. */
 const FREEZE_ATTEMPTS = 10;
 const MANIFEST = /^manifest-\d{16}$/;
 const FILE_ID = /^[0-9a-f]{24}$/;
@@ -38,16 +38,16 @@ const NO_BYTES: Prefix = { sizeBytes: 0, checksum: 0 };
 type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
 
 /**
- * The snapshots of one group, in one directory. A snapshot is a manifest, and hard links to the
- * files of the state. See docs/decisions/0027-checkpoints-as-snapshots.md.
+ * The snapshots of one Raft group, in one directory. A snapshot is a manifest plus hard links to
+ * the state machine's files. See docs/decisions/0027-checkpoints-as-snapshots.md.
  *
- * D1 A manifest gets its name only when it and all its files are durable.
- * D2 A file stays while a manifest, a hold or the state names it.
- * D3 A snapshot computes checksums only for the bytes that are new since the last one. So it costs
- *    what has changed, and cannot hide corruption.
- * D4 A compaction copies corruption into new files. So a snapshot checks the files that the state
- *    has dropped since the last one.
- * D5 Nothing here writes to a file that has its id as its name, because a state may share it.
+ * D1 A manifest gets its final name only when it and all its files are durable.
+ * D2 A file is kept while a manifest, a pinned snapshot or the state machine references it.
+ * D3 A snapshot checksums only the bytes written since the previous one. That is cheap, and never
+ *    gives old, corrupted bytes a fresh checksum.
+ * D4 A compaction can copy corruption into new files. So a snapshot verifies the files that the
+ *    state machine has dropped since the previous one.
+ * D5 A file already named by its id is never written: the state machine may share its inode.
  */
 export class SnapshotStore {
   readonly #disk: LogDisk;
@@ -114,7 +114,7 @@ export class SnapshotStore {
     return this.#manifests.find((manifest) => manifest.index === index) ?? null;
   }
 
-  /** Keeps the files of `manifest`, also parts of them, until the returned function is called. */
+  /** Protects a snapshot's files, even partial ones, from deletion. Returns a release function. */
   hold(manifest: SnapshotManifest): () => void {
     const hold = { manifest };
     this.#holds.add(hold);
@@ -122,12 +122,12 @@ export class SnapshotStore {
   }
 
   /**
-   * Links the new files of the state, which must not change meanwhile. The returned function
-   * completes the snapshot, while the state goes on. One snapshot at a time.
+   * Begins a snapshot by hard-linking the state machine's new files, while writes are paused. The
+   * returned function completes it, and may run alongside writes. One snapshot at a time.
    *
-   * @param onCorrupt is awaited for a corrupt file that the state has dropped (D4), and may reject
-   * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file; CHECKSUM_MISMATCH when a
-   *   log of the state is corrupt: flush the state, and try again
+   * @param onCorrupt is awaited for a corrupt file that the state no longer uses (D4); may reject
+   * @throws StoreError DISK_FULL; NOT_FOUND when the state lacks a file; CHECKSUM_MISMATCH when its
+   *   write-ahead log is corrupt: flush the state, and try again
    */
   async freeze(
     mark: SnapshotMark,
@@ -150,7 +150,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Clears the link cache after the state was replaced, since its file names are reused. */
+  /** Forgets which state files are hard-linked, since a replaced state reuses file names. */
   forgetLinks(): void {
     this.#links = new Map();
   }
@@ -165,7 +165,7 @@ export class SnapshotStore {
     const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
       const before = link === undefined ? kept.get(file.name) : undefined;
-      // After a restart, reuse the last snapshot's checksum only if it links to this very file.
+      // After a restart, reuse the last snapshot's link and checksum if the inode is the same.
       if (before && (await this.#disk.isLink(file.address, before.id))) link = { ...before };
       if (link === undefined || link.sizeBytes > file.sizeBytes || this.#corruptIds.has(link.id)) {
         link = await this.#link(file);
@@ -196,13 +196,13 @@ export class SnapshotStore {
     return dropped[areSound.indexOf(false)];
   }
 
-  /** Checksums and syncs what is new in the files (D3). */
+  /** Checksums and syncs the bytes that the files have gained since the last snapshot (D3). */
   async #secure(frozen: readonly (readonly [Link, StateFile])[]): Promise<void> {
     const grown = frozen.filter(([link, { sizeBytes }]) => link.sizeBytes < sizeBytes);
     await mapLimited(grown, FILES_IN_PARALLEL, async ([link, { sizeBytes, isIntact }]) => {
       const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
       if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
-      // Check the file's own checksums too, or ours would vouch for bytes that are already corrupt.
+      // Verify the file's internal checksums, or the snapshot's checksum could cover corrupt data.
       if ((await isIntact?.(this.#disk.addressOf(link.id), link.sizeBytes)) === false)
         throw new StoreError('CHECKSUM_MISMATCH', { file: link.name });
       Object.assign(link, { sizeBytes, checksum });
@@ -229,8 +229,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Stores another local Raft group's snapshot by hard links. The files get new ids: an id survives
-   * appends, so a shared one could come to name different content in the two groups.
+   * Clones another local Raft group's snapshot by hard links. The files get new ids, because a file
+   * keeps its id when appended to, and the two groups may append different content.
    */
   async clone(source: SnapshotManifest, kept: readonly KeptFile[]): Promise<void> {
     const files: SnapshotFile[] = [];
@@ -297,7 +297,8 @@ export class SnapshotStore {
           await file.write(0, bytes);
           await file.sync();
         });
-        // Sync the names before each rename: first of the data files, then of the manifest's copy.
+        // Sync the directory first: the data files must be durable before the manifest's spare copy
+        // appears, and that copy before the manifest.
         await this.#disk.syncDirectory();
         await this.#disk.rename(name + PART, target);
       }

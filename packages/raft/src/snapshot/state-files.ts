@@ -7,7 +7,7 @@ export interface StateFile {
   readonly isIntact?: (linkAddress: string, fromBytes: number) => Promise<boolean>;
 }
 
-/** A file of a snapshot. A state may link to it, but must never write to it. */
+/** A snapshot's file. A state machine may hard-link it, but must never write to it. */
 export interface KeptFile extends StateFile {
   /** Streams and verifies the file. @throws StoreError STATE_CORRUPT, at the latest at its end */
   read(): AsyncIterable<Buffer>;

@@ -48,7 +48,6 @@ export interface RpcTransportOptions extends RpcAccess {
 }
 
 export interface RaftRpcTransport extends RaftTransport {
-  /** The service for the node's RPC server. */
   readonly registration: Registration;
   /** Replaces the list of peers. Messages to removed peers are dropped. */
   setPeers(peers: readonly RaftPeer[]): void;

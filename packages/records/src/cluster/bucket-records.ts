@@ -21,7 +21,7 @@ export interface BucketRecord {
   readonly windowDays?: number | undefined;
   /** The original name of a bucket restored under a new name. KMS encryption contexts keep it. */
   readonly firstName?: string | undefined;
-  /** The names between `firstName` and the current one, oldest first. */
+  /** The bucket's other former names after `firstName`, oldest first. */
   readonly laterNames?: readonly string[] | undefined;
 }
 

@@ -9,7 +9,7 @@ export const CHECK_KINDS = [
   'reconcile',
   /** Reads shards back: those written since a disk's outage began, or all if an operator asks. */
   'verify',
-  /** Looks for never-committed blobs among those that reached deletable age since the last pass. */
+  /** Looks for orphans (uncommitted blobs) that became old enough to delete since the last pass. */
   'new-orphans',
   /** Looks for orphans among all blobs. */
   'orphans',
@@ -26,8 +26,8 @@ export const groupCheck = z.strictObject({
   fromMs: count,
   /** When the last pass ended (leader's clock). Null when a new one is due, as after an outage. */
   doneMs: count.nullable(),
-  /** Incremented whenever a new pass is required, so that a pass begun before does not count. */
+  /** Incremented whenever the check must start over, which invalidates a pass in progress. */
   revision: count,
-  /** The cluster map version when a pass was last required. The pass must use this one or later. */
+  /** The oldest cluster map version that a pass may use: the one at the last request for a pass. */
   mapVersion: count,
 });

@@ -13,7 +13,7 @@ export interface ClockStatus {
 export interface ClockJump {
   /** Positive for a jump forwards. */
   readonly offsetMs: number;
-  /** True when the node found the clock ahead at startup, as it does after any long shutdown. */
+  /** True for a forward jump seen at startup, which may be just the time the cluster was off. */
   readonly isDowntime: boolean;
   /** Time until the jump is auto-accepted; null for an implausible date or a large step back. */
   readonly acceptedInMs: number | null;

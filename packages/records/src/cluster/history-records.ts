@@ -9,7 +9,6 @@ export const EPOCHS_MAX = 256;
 
 const text = z.string().max(256);
 
-/** The term and index of a Raft log entry. */
 export type LogPosition = Infer<typeof position>;
 const position = z.object({ term: count, index: count });
 
@@ -29,17 +28,16 @@ const epoch = position.extend({
 export interface History {
   readonly epochs: readonly Epoch[];
   readonly index: number;
-  /** The time of the entry at `index`, where it is known. */
+  /** Timestamp of the log entry at `index`, if known. */
   readonly timeMs?: number | undefined;
   /** Set by a metadata node: the root log index that it last heard from each peer. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
   /** Each index group's last committed entry. Set only in what a metadata node saves to disk. */
   readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
-  /** The root log index saved on each storage disk. Set only in the data directory's copy. */
+  /** The root log index saved on each storage disk. Set only in the data directory's file. */
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
-/** The fields of a `History` that are sent between processes. */
 export const historySchema: z.ZodType<History> = z.object({
   epochs: z.array(epoch).max(EPOCHS_MAX),
   index: count,

@@ -17,10 +17,9 @@ const name = z.custom<string>((value) => value !== '' && isTextUpTo(value, NAME_
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
 const names = z.array(name).max(LIST_LENGTH_MAX);
 const tags = dictionaryOf(text, text);
-/** Marks what `azimuth import` has created: the store that it came from, and its name there. */
+/** Set on an identity created by `azimuth import`: its source store, and its name in that store. */
 const imported = z.strictObject({ source: name, name }).optional();
 
-/** The common fields of users, groups and roles. */
 const holder = {
   accountId: name,
   /** The IAM path, such as `/` or `/division/team/`. */
@@ -41,12 +40,12 @@ export type AccountRecord = Infer<typeof account>;
 const account = z.strictObject({
   /** The AWS-style account id: 12 digits. */
   accountId: name,
-  /** 64 hexadecimal digits: the owner of buckets and objects. */
+  /** The S3 canonical user id (64 hex digits), which names the owner of buckets and objects. */
   canonicalId: name,
   displayName: text,
   email: text,
   createdMs: count,
-  /** True when a file of identities declares the record. The API does not change such records. */
+  /** True if the record comes from the identities file. The IAM API cannot change it then. */
   isDeclared: z.boolean(),
   /** Block Public Access for the whole account, as JSON; null when there is none. */
   publicAccessBlock: document.nullable(),
@@ -59,7 +58,6 @@ const user = z.strictObject({
   userName: name,
   /** The user's unique id, which starts with `AIDA`. */
   userId: name,
-  /** Names of the user's IAM groups. */
   groups: names,
   permissionsBoundaryArn: text.nullable(),
   tags,
@@ -119,7 +117,7 @@ const accessKey = z.strictObject({
   /** The secret key, encrypted with the root key. A hash could not verify signatures. */
   sealedSecretKey: ciphertext,
   accountId: name,
-  /** Null for a key of the account's root. With `webIdentity`, a name that no user can have. */
+  /** The key's user; null for the account root. A placeholder name if `webIdentity` is set. */
   userName: name.nullable(),
   /** Set for a key issued after an OpenID Connect sign-in. The key acts as the role named here. */
   webIdentity: z
@@ -164,7 +162,7 @@ const tokenKey = z.strictObject({
   createdMs: count,
 });
 
-/** The associated data of an encrypted secret key. Binds it to its account, and to root or user. */
+/** The AEAD associated data that binds a secret key to its id, account and kind (root or user). */
 export function accessKeyPurpose({
   accessKeyId,
   accountId,

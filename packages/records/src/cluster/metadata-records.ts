@@ -10,7 +10,6 @@ export const VOTERS_WANTED = 3;
 /** Servers volunteer to host index groups until the cluster has this many metadata nodes. */
 const WANTED_NODES_MAX = 24;
 
-/** The address of a metadata node that should join. */
 export type MetadataNodeAddress = Infer<typeof metadataAddress>;
 export const metadataAddress = z.strictObject({
   nodeId: name,
@@ -19,15 +18,14 @@ export const metadataAddress = z.strictObject({
   port: z.number().int().min(1).max(65_535),
 });
 
-/** A metadata node in the state of `root`. */
 export type MetadataNodeEntry = Infer<typeof metadataNode>;
 export const metadataNode = metadataAddress.extend({
   /** Identifies the log of the node, as reported at its first start; null before that. */
   incarnation: name.nullable(),
   /**
-   * A `joining` node receives the logs of its groups and becomes a voter when it has them. A
-   * `leaving` node stops voting in the same step. A `host` votes only in its index groups, and is a
-   * learner of `root`. A `draining` host gives its groups away, and is then forgotten.
+   * A `joining` node becomes a `voter` once it has caught up, and a `leaving` node stops voting at
+   * that moment. A `host` votes only in its index groups, and is a learner of the root group. A
+   * `draining` host hands over its index groups, and is then removed.
    */
   state: z.enum(['voter', 'joining', 'leaving', 'host', 'draining']),
   /** The index groups assigned to the node. Absent means all. */
@@ -99,7 +97,6 @@ export interface GroupMembership {
   readonly members: readonly {
     readonly nodeId: string;
     readonly matchIndex: number;
-    /** Number of committed entries that the member has not applied yet. */
     readonly applyLag: number;
     readonly isAlive: boolean;
   }[];

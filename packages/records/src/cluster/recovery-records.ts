@@ -1,15 +1,15 @@
 /**
- * Size of the Raft term range of each recovery epoch, so that every log, vote and history reveals
- * its epoch. A recovery or a restore begins a new epoch. See docs/decisions/0029-recovery.md.
+ * Each disaster recovery or restore begins a recovery epoch with its own range of Raft terms, so a
+ * term reveals its epoch. See docs/decisions/0029-recovery.md.
  */
 import type { DocumentKind } from './document-kind';
 import type { History, LogPosition } from './history-records';
 import type { MetadataNodeEntry } from './metadata-records';
 
 export const TERMS_PER_RECOVERY = 1e9;
-/** Log entry numbers reserved between two disaster recoveries: 10,000 entries/s for 115 days. */
+/** Size of each recovery epoch's range of entry serials: 10,000 entries/s for 115 days. */
 export const SERIALS_PER_RECOVERY = 1e11;
-/** Most disaster recoveries. Each uses up a range of the 45-bit entry numbers in version ids. */
+/** Limit on disaster recoveries. Each uses a range of the 45-bit entry numbers in version ids. */
 export const RECOVERY_EPOCH_MAX = 200;
 
 /** The command that begins a recovery epoch. Written offline into a log, never proposed. */
@@ -48,7 +48,6 @@ export interface Recovery {
   readonly lost: LostHistory | null;
 }
 
-/** The arguments of {@link RECOVER}. */
 export interface RecoverArgs {
   readonly group: string;
   readonly recovery: Recovery;
@@ -77,7 +76,7 @@ export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }
 
-/** Records `seen` as lost if it is later than all known surviving and lost entries. Pure. */
+/** Adds the log position `seen` to a recovery report as lost, if it is the latest known. Pure. */
 export function withLostHistory(recovery: Recovery, seen: LostHistory | null): Recovery {
   const knownMs = Math.max(recovery.points[0]?.timeMs ?? 0, recovery.lost?.timeMs ?? 0);
   return seen !== null && seen.timeMs > knownMs ? { ...recovery, lost: seen } : recovery;

@@ -36,7 +36,7 @@ export const repairReport = z.strictObject({
   bytesToDo: count,
   /** Rebuild throughput, averaged over the last minute. */
   bytesPerSecond: count,
-  /** Blobs with missing shards, by the number of further losses that they survive, from 0. */
+  /** Element i counts the blobs with missing shards that can survive i more losses. */
   blobsAtRisk: z.array(count).max(32),
   /** Placement groups that wait for repair, or for their shards to be verified after an outage. */
   groupsUnverified: count,

@@ -18,8 +18,8 @@ export const lineageSchema = z
       /** The unique id of a user, role or web identity, or the account id of a root. */
       id: z.string().min(1).max(128),
       /**
-       * How often the principal had been reinstated when it issued the credential. This tells
-       * without a clock which revocations came afterwards.
+       * How many revocations of the principal had been lifted when it issued the credential. This
+       * orders the credential against revocations without a clock.
        */
       generation: count,
       /** When the principal created the key or policy. Null for a session: any revocation ends it. */
@@ -39,11 +39,11 @@ export interface RevocationRecord {
   /** The revocations in order. Entry N applies to credentials issued after N reinstatements. */
   readonly revocations: readonly {
     readonly revokedMs: number;
-    /** Keys and trust policies that the principal created for others before this stay valid. */
+    /** Keys and trust policies that the principal made for others stay valid if older than this. */
     readonly sinceMs: number;
     /** The principal's own access keys at the time of the revocation. */
     readonly keyIds: readonly string[];
-    /** True when the revocation was undone. It stays: credentials refer to list positions. */
+    /** True if undone. The entry is kept, because credentials refer to revocations by index. */
     readonly isUndone: boolean;
   }[];
 }

@@ -67,7 +67,7 @@ export const SCAN_RESULTS = {
   'replication-retry': copyRequests,
   /** Queues the versions that match a rule but have no replication state for its destination. */
   'replication-backfill': copyRequests,
-  /** Run by `verify --repair`, not by the curator. The result lists the unfinished destinations. */
+  /** Marks a `verify --repair` run, not a curator scan. It lists the unfinished destinations. */
   'replication-repair': z.array(name).max(1_000),
   /** Only counts what new rules will expire. */
   'lifecycle-preview': lifecycle,

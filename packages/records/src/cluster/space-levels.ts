@@ -11,7 +11,6 @@ import type { RootCommandName, RootCommands } from '../commands/root-commands';
 export const SPACE_LEVELS = ['ample', 'short', 'scarce', 'exhausted'] as const;
 export type SpaceLevel = (typeof SPACE_LEVELS)[number];
 
-/** What a metadata node reports about its volume. */
 export interface VolumeStatus {
   readonly room: SpaceLevel;
   readonly capacityBytes: number;
@@ -36,7 +35,7 @@ const MIN_SPACE_LEVELS: {
 } = {
   InitializeCluster: 'scarce',
   CreateBucket: 'ample',
-  // Blocking public access must work on low space. The configurations' total size is bounded.
+  // Allowed on low disk space, so that public access can be blocked. Its total size is bounded.
   SetBucketConfiguration: ({ document }) => (document === null ? 'scarce' : 'short'),
   // Revoking an access key must work on low space.
   CommitIdentities: 'short',
@@ -45,7 +44,7 @@ const MIN_SPACE_LEVELS: {
   RemoveBucket: 'scarce',
   UndeleteBucket: 'scarce',
   ForgetBucket: 'scarce',
-  // Shortening the recovery window frees space.
+  // Allow recovery window changes on a nearly full disk, because a shorter window frees space.
   SetRecoveryWindow: 'scarce',
   RequestRecoveryWindow: 'scarce',
   ApplyPendingWindow: 'scarce',
@@ -77,7 +76,7 @@ const MIN_SPACE_LEVELS: {
   MarkHistory: 'scarce',
   AcceptClock: 'scarce',
   RequestVerification: 'scarce',
-  // Lifecycle scans free space.
+  // Allow lifecycle scans even when disk space is scarce, because they delete data.
   BeginBucketScan: ({ purpose }) => (purpose.startsWith('lifecycle') ? 'scarce' : 'ample'),
   SetStorageClass: 'short',
   SetErasureProfile: 'short',
@@ -111,7 +110,7 @@ const MIN_SPACE_LEVELS: {
   NoteAccess: 'short',
   CreateUpload: 'ample',
   CommitPart: 'ample',
-  // The new version takes over the space of its parts.
+  // Allowed when space is short, because the new version's record replaces those of the parts.
   CompleteUpload: 'short',
   AbortUpload: 'scarce',
   FenceBucket: 'scarce',

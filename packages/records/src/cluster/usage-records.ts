@@ -11,7 +11,7 @@ export interface Amount {
 export interface MeteredUsage extends Amount {
   /** False until a recount has added the bytes that the bucket held before metering began. */
   readonly isExact: boolean;
-  /** True when the meter has started, so that it counts each further commit. */
+  /** True once usage metering has started for the bucket, so that every new commit is counted. */
   readonly isCounting: boolean;
   /** The change of `bytes` in the last seven days. */
   readonly weekBytes: number;
@@ -39,8 +39,8 @@ export interface MetadataBudget {
 }
 
 /**
- * How long a leader delays responses to a bucket's writes after `OpenScan` with `isHeld`, so that
- * the snapshots of all index groups show one moment.
+ * How long a leader delays acknowledging a bucket's writes after `OpenScan` with `isHeld`. In that
+ * time all index groups take their snapshots, which then form one consistent view of the bucket.
  */
 export const SCAN_HOLD_MS = 250;
 

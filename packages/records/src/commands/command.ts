@@ -29,7 +29,7 @@ export interface Command<Name extends string = string, Args = unknown> {
   /** Time of the first attempt on the proposer's clock, in ms. */
   readonly issuedMs: number;
   readonly args: Args;
-  /** The index group's last split known to the proposer, to detect stale routing. */
+  /** Number of the index group's latest split that the proposer knows of. Detects stale routing. */
   readonly split?: number;
 }
 
@@ -74,9 +74,7 @@ export function checkCommand(kind: 'root' | 'index', command: unknown): void {
   checkShape(schema, args);
 }
 
-/**
- * Checks the envelope without Zod. A refused envelope then goes through the schema for the reason.
- */
+/** Fast check of a command's common fields. If it fails, the slower Zod schema decides. */
 function isEnvelope(command: unknown): boolean {
   return (
     hasOnly(command, ENVELOPE_FIELDS) &&

@@ -160,8 +160,8 @@ const replicationUpdate = z.strictObject({
   /** New states by destination. PENDING queues a copy, unless it only marks one as overdue. */
   states: replication.nonoptional(),
   /**
-   * `changed.timeMs` of the version that was copied; 0 when it had none. COMPLETED and FAILED have
-   * no effect when tags or ACL have changed since, or when the copy is COMPLETED already (R-12).
+   * The version's `changed.timeMs` (or 0) when it was replicated. A new state of COMPLETED or
+   * FAILED is ignored if tags or ACL have changed since, or the copy is already COMPLETED (R-12).
    */
   changedMs: count,
   /** `changed.region` of the copied version. Breaks ties between changes in one millisecond. */
@@ -186,7 +186,6 @@ const recordKey = z.custom<Uint8Array>(
   (value) => value instanceof Uint8Array && value.length <= 8_192,
 );
 
-/** The arguments of each command of an index group. */
 export const INDEX_ARGS = {
   /**
    * Makes a version current. A replica is instead ordered among the versions by the time in its id.
@@ -235,11 +234,11 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     versionId: text.nullable(),
-    /** Changes only the version with this sequence: another may have the id `null` by now. */
+    /** The expected sequence of the version, in case a newer write has reused version id `null`. */
     sequence: count.optional(),
     /**
-     * Origin of a tag or ACL change: this region's name, or the stamp of a change replicated from
-     * another region with all its attributes. A change older than the last one has no effect.
+     * Origin of a tag or ACL change: this region's name if it is local, or its `AttributeChange` if
+     * it is replicated. A change older than the version's last one has no effect.
      */
     change: z.union([name, z.custom<AttributeChange>(isAttributeChange)]).optional(),
     /** Where the change is copied to when the version is itself a replica (R-9). */
@@ -251,9 +250,8 @@ export const INDEX_ARGS = {
     retention: retention.nullable().optional(),
     /** True to release the retention's event hold. `retention` may then be absent or dated 0. */
     releasesEventHold: z.literal(true).optional(),
-    /** Places or releases the legal hold. */
     isHeld: z.boolean().optional(),
-    /** The lock of the version in another region. It can only add protection (O-25). */
+    /** Object Lock state replicated from another region. It can only add protection (O-25). */
     remoteLock: lock.optional(),
   }),
   /**
@@ -286,9 +284,9 @@ export const INDEX_ARGS = {
     data: data.nullable(),
   }),
   /**
-   * RestoreObject (S-6). `versionId` null means the current version. `delayMs` is the time that the
-   * tier takes. Errors: VERSION_CHANGED when the version is gone, has another `sequence` or is not
-   * archived; ALREADY_EXISTS while a restore runs that is not slower.
+   * RestoreObject (S-6). A null `versionId` means the current version. `delayMs` is the retrieval
+   * time of `tier`. Errors: VERSION_CHANGED when the version is gone, has another `sequence` or is
+   * not archived; ALREADY_EXISTS while an equally fast or faster restore is running.
    */
   RestoreVersion: z.strictObject({
     ...address,
@@ -320,10 +318,10 @@ export const INDEX_ARGS = {
    */
   MoveBody: z.strictObject({ ...address, sequence: count, digest: name, data }),
   /**
-   * Compare-and-set for each key: gives it the content of an older version as a new version, or
-   * deletes it, if its current version is still the expected one. `rewindMs` names the rewind.
-   * Returns how many keys it left alone. Errors: BUCKET_FENCED, REGION_PASSIVE; INVALID_ARGUMENT
-   * without versioning and without a window, because it would then destroy versions.
+   * Rewinds each key whose current version is still the expected one: copies an older version on
+   * top, or deletes the key. `rewindMs` identifies the rewind. Returns the number of skipped keys.
+   * Errors: BUCKET_FENCED, REGION_PASSIVE; INVALID_ARGUMENT if the bucket has neither versioning
+   * nor a recovery window, because versions would be destroyed.
    */
   RewindKeys: z.strictObject({
     bucketId: hexId,
@@ -345,8 +343,8 @@ export const INDEX_ARGS = {
       .max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Releases versions that a recovery window has kept for `windowMs` by the log's time. It may stop
-   * early after large ones. Returns how many it has released.
+   * Permanently deletes versions that have been in the recovery window for `windowMs` of Raft log
+   * time. May stop early after large versions. Returns how many it deleted.
    */
   ExpireVersions: z.strictObject({
     bucketId: hexId,
@@ -354,8 +352,8 @@ export const INDEX_ARGS = {
     versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Permanently deletes a key's recoverable versions now, and records each in the Object Lock audit
-   * log. May stop early after large ones. Returns the amount that was released.
+   * Permanently deletes versions that a recovery window keeps, and records each in the Object Lock
+   * audit log. May stop early after large versions. Returns the amount released.
    */
   PurgeVersions: z.strictObject({
     ...address,
@@ -366,8 +364,8 @@ export const INDEX_ARGS = {
   /** Ends a bucket's import, and deletes the import state of `keys`. */
   CloseImport: z.strictObject({ bucketId: hexId, keys: z.array(key).max(KEYS_PER_COMMAND_MAX) }),
   /**
-   * Gives an imported version the attributes that it has at the source now, or removes it with
-   * null. Errors: PRECONDITION_FAILED when a client has taken the version over; OBJECT_LOCKED.
+   * Updates an imported version to the source's current `attributes`; null deletes the version.
+   * Errors: PRECONDITION_FAILED if a client has changed the version here; OBJECT_LOCKED.
    */
   FollowSource: z.strictObject({
     ...address,
@@ -399,7 +397,7 @@ export const INDEX_ARGS = {
       })
       .nullable(),
   }),
-  /** Completes or ends the restore of a version, if that is due by the log's time. */
+  /** Completes a version's archive restore, or expires its restored copy, if that is due. */
   SettleRestore: z.strictObject({ ...address, versionId: text }),
   /** Records the read of a version in INTELLIGENT_TIERING. */
   NoteAccess: z.strictObject({ ...address, versionId: text }),
@@ -519,9 +517,9 @@ export const INDEX_ARGS = {
     amount: z.strictObject({ bytes: count, versions: count }).nullable(),
   }),
   /**
-   * Gives every other index slot to a new index group, which starts with the state after this
+   * Moves every second index slot to a new index group, which starts with the state after this
    * entry. `split` is the number of groups afterwards. `incarnations` identify the voters' logs.
-   * Errors: PRECONDITION_FAILED unless this group is next to split and has finished its last sweep.
+   * Errors: PRECONDITION_FAILED if another group must split first, or `SweepGroup` is unfinished.
    */
   SplitGroup: z.strictObject({ split, incarnations: z.array(name).max(METADATA_NODES_MAX) }),
   /** Deletes records that a split moved to another group. `next` is the cursor; null at the end. */

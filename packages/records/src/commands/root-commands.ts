@@ -35,7 +35,7 @@ const IDENTITY_CHANGES_MAX = 1_000;
 const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
-/** A bucket id, or the default recovery window. */
+/** Selects a recovery window: that of the bucket with this id, or the cluster's default. */
 const windowScope = z.union([hexId, z.literal(DEFAULT_WINDOW)]);
 /** An encrypted secret in base64url, as `encryptText` returns it. Needs no escapes in JSON. */
 const ciphertext = z.string().regex(/^[\w-]{16,4096}$/);
@@ -140,9 +140,9 @@ export const ROOT_ARGS = {
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
   ]),
   /**
-   * Removes the bucket. Before this, all index groups must have been fenced for `mark` and found
-   * empty. A recovery window keeps its record. Idempotent. Errors: INVALID_ARGUMENT when the mark
-   * was taken back in the meantime.
+   * Removes a bucket once all index groups are fenced for the deletion attempt `mark` and found
+   * empty. With a recovery window, the bucket's record is kept. Idempotent. Errors:
+   * INVALID_ARGUMENT if the attempt was cancelled.
    */
   RemoveBucket: z.strictObject({
     name,
@@ -153,11 +153,11 @@ export const ROOT_ARGS = {
   }),
   /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
   UndeleteBucket: z.strictObject({ name, bucketId: hexId }),
-  /** Drops the record of a deleted bucket, if its window has ended by the log's time. */
+  /** Drops a deleted bucket's record if its recovery window has ended at this log entry's time. */
   ForgetBucket: z.strictObject({ bucketId: hexId }),
   /**
-   * Sets the recovery window of a bucket, also of a deleted one. With null it has the default.
-   * Errors: BUCKET_NOT_FOUND.
+   * Sets how long a live or deleted bucket's removed versions stay recoverable. Null `days` selects
+   * the cluster's default. Errors: BUCKET_NOT_FOUND.
    */
   SetRecoveryWindow: z.strictObject({
     name,
@@ -187,7 +187,7 @@ export const ROOT_ARGS = {
   RegisterNode: z.strictObject({
     node,
     disks: z.array(disk).max(1_000),
-    /** True to mark the node's unlisted disks `down` instead of `lost`. */
+    /** True if some disks did not open. Those absent from `disks` become `down`, not `lost`. */
     hasUnopenedDisks: z.boolean().optional(),
   }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
@@ -200,8 +200,8 @@ export const ROOT_ARGS = {
   /** Completes a backfill. The placement group reopens, unless it was made for a zone outage. */
   FinishBackfill: slotMove,
   /**
-   * Accepts data loss: lets a placement group's shard slots leave these disks although too few
-   * remain to rebuild them. Errors: NOT_FOUND; PRECONDITION_FAILED when a disk has returned.
+   * Accepts data loss: lets a placement group replace these disks, although too few shards survive
+   * to rebuild their contents. Errors: NOT_FOUND; PRECONDITION_FAILED when a disk has returned.
    */
   AcceptGroupLoss: z.strictObject({ pgId: count, diskIds: z.array(name).max(SHARDS_PER_BLOB_MAX) }),
   /** Marks an old erasure profile's placement group empty. Errors: NOT_FOUND, INVALID_ARGUMENT. */
@@ -237,8 +237,8 @@ export const ROOT_ARGS = {
   RemoveDisk: z.strictObject({ diskId: name }),
   RemoveNode: z.strictObject({ nodeId: name }),
   /**
-   * Adds an availability zone. Errors: INVALID_ARGUMENT for a second zone, because a cluster with
-   * one zone only promises to survive the loss of nodes.
+   * Adds an availability zone. Errors: INVALID_ARGUMENT for a single-zone cluster, whose data is
+   * placed to survive only the loss of nodes.
    */
   AddZone: z.strictObject({ zone: name }),
   /** Removes a zone. Errors: INVALID_ARGUMENT unless it is drained or retired and has no nodes. */
@@ -253,15 +253,15 @@ export const ROOT_ARGS = {
     remove: z.array(name).max(METADATA_NODES_MAX),
   }),
   /**
-   * Registers a metadata node that started with the log `incarnation`. Errors: NOT_FOUND for a node
-   * that was never added; ALREADY_EXISTS when the node had another log, unless `isRejoining`
-   * confirms that an operator accepts this.
+   * Registers a metadata node and the id of its Raft log (`incarnation`). Errors: NOT_FOUND for a
+   * node that was never added; ALREADY_EXISTS if the id has changed, unless `isRejoining` confirms
+   * that an operator accepts the loss of the old log.
    */
   RegisterMetadataNode: metadataAddress.extend({ incarnation: name, isRejoining: z.boolean() }),
   /**
-   * Makes the region take or refuse the writes of clients. `expectedEpoch` is the epoch that the
-   * author saw. The mode that the region has already changes nothing. Returns the state. Errors:
-   * PRECONDITION_FAILED when another change came first.
+   * Makes the region active (accepting client writes) or passive, and returns its state. Setting
+   * the current mode is a no-op. Errors: PRECONDITION_FAILED if the state has changed since the
+   * caller read `expectedEpoch`.
    */
   SetRegionMode: z.strictObject({ mode: regionMode, expectedEpoch: count }),
   /**
@@ -282,14 +282,12 @@ export const ROOT_ARGS = {
   SetErasureProfile: z.strictObject({ profile }),
   /** Records that every metadata node applies entries with this version. It never goes back. */
   RaiseApplyVersion: z.strictObject({ applyVersion: count }),
-  /** Records the number of index groups that an operator wants. */
   WantIndexGroups: z.strictObject({ indexGroups: count }),
-  /** Records that the next index group has split off. Any other `split` changes nothing. */
+  /** Records an index group split. Ignored unless `split` is the current group count plus one. */
   RecordSplit: z.strictObject({ split: count }),
   /**
-   * Compare-and-set of a document of the cluster: a JSON text that all watchers get, such as a key
-   * of the keyring. Null means none. With `account`, the document counts against the share of that
-   * account from now on. Without, the change may use the reserve of the system. Errors:
+   * Compare-and-set of a cluster document: a JSON text that all watchers get. Null means absent. It
+   * is charged to the quota of `account` if given, or else may use the system's reserve. Errors:
    * PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`, or before the cluster is upgraded.
    */
   SetDocument: z.strictObject({
@@ -299,9 +297,9 @@ export const ROOT_ARGS = {
     account: name.optional(),
   }),
   /**
-   * Swaps in re-encrypted secrets wherever the old ciphertext still is: in an identity, named
-   * `KIND/NAME`, or in a document. It is no compare-and-set, so an account that keeps changing its
-   * records cannot delay the root key rotation.
+   * Root key rotation: replaces the ciphertext `from` with `to` in an identity (`KIND/NAME`) or a
+   * document, if it is still there. The rest of the record is not compared, so an account that
+   * keeps changing its records cannot delay the rotation.
    */
   Reseal: z.strictObject({
     secrets: z
@@ -330,16 +328,16 @@ export const ROOT_ARGS = {
    * has required a new pass meanwhile, or the group is gone.
    */
   SaveGroupCheck: groupCheck,
-  /** A no-op that advances the root log after objects have changed, for rollback detection. */
+  /** A no-op logged after object writes, because rollback detection compares only root logs. */
   MarkHistory: z.strictObject({}),
   /** Accepts a jump of the wall clock, which must show about `wallMs` now. */
   AcceptClock: z.strictObject({ wallMs: count }),
   /** Asks the curator to verify every placement group. Returns the leader's time. */
   RequestVerification: z.strictObject({}),
   /**
-   * Asks the curator for a scan of all versions of a bucket. Returns the running scan if there is
-   * one. A running scan for replication then begins again after its end, because it may already
-   * have passed what it is asked for now. Errors: BUCKET_NOT_FOUND.
+   * Asks the curator to scan all versions of a bucket. If a scan is running, returns that one. A
+   * running replication scan is then repeated when it ends, to cover the keys that it had already
+   * passed. Errors: BUCKET_NOT_FOUND.
    */
   BeginBucketScan: z.strictObject({
     bucket: name,
@@ -367,13 +365,13 @@ interface RootResults {
   readonly CreateBucket: BucketRecord;
   readonly CommitIdentities: { readonly revision: number };
   readonly MarkBucketDeleting: { readonly mark: number };
-  /** `dueMs` is null when the window was set at once. */
+  /** `dueMs` is when the new recovery window takes effect; null if it did so at once. */
   readonly RequestRecoveryWindow: { readonly dueMs: number | null };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
   /**
-   * The holder also gets two clocks: `trustedMs` ignores unaccepted forward jumps, and `elapsedMs`
-   * skips all jumps and downtime. Each defaults to the log entry's time.
+   * The lease and two times, which default to the log entry's time. `trustedMs` excludes forward
+   * clock jumps that the cluster has not accepted. `elapsedMs` excludes all jumps and downtime.
    */
   readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number; readonly elapsedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };

@@ -46,7 +46,7 @@ export function checkDeletePrecondition(
 }
 
 /**
- * Checks that the version still has the traits for which the request was authorized.
+ * Checks that the version's fields that authorization used (`decidedOn`) have not changed since.
  *
  * @throws StoreError VERSION_CHANGED
  */

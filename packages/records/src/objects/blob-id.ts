@@ -19,7 +19,7 @@ export function newBlobId(indexSlot: number, nowMs: number, random: Random): Blo
   return bytes.toString('hex');
 }
 
-/** Returns an id that sorts before those of an index slot from `timeMs` on, and after older ones. */
+/** Returns the smallest possible blob id with this index slot and creation time. */
 export function blobIdBefore(indexSlot: number, timeMs: number): BlobId {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   return `${hex(indexSlot, 2)}${hex(timeMs, 12)}`.padEnd(32, '0');

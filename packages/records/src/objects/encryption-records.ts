@@ -3,7 +3,6 @@
 export const ENCRYPTION_MODES = ['SSE-S3', 'SSE-KMS', 'DSSE-KMS', 'SSE-C'] as const;
 export type EncryptionMode = (typeof ENCRYPTION_MODES)[number];
 
-/** How a version or an upload is encrypted. */
 export interface VersionEncryption {
   readonly mode: EncryptionMode;
   /** The data key in base64, wrapped by the bucket key, else by the KMS key or the client's key. */
@@ -21,9 +20,9 @@ export interface VersionEncryption {
   readonly sourceBucketId?: string;
 }
 
-/** The encrypted bytes of one request. The streams of a body lie one after the other. */
+/** A section of an object's body that one request encrypted. A body is a sequence of them. */
 export interface EncryptedStream {
-  /** The part number, or a count from 0. It ascends within a body. */
+  /** The stream's multipart part number, or else its index from 0. Ascending within a body. */
   readonly number: number;
   /** Length of the stream's plaintext. */
   readonly sizeBytes: number;

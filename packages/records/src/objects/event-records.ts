@@ -27,12 +27,11 @@ export type VersionEventKind =
  * also replace the earlier version with that id (V-5).
  */
 export interface VersionEvent {
-  /** Position in the bucket's event log in one index group, without gaps. A key has one log. */
+  /** Position in the event log. A bucket has one log per index group, numbered without gaps. */
   readonly position: number;
   readonly event: VersionEventKind;
   readonly key: string;
   readonly versionId: string;
-  /** The `VersionHead.sequence` of the version. */
   readonly sequence: number;
   readonly timeMs: number;
   /** Set when lifecycle made the change, and no client (L-24). */
@@ -45,7 +44,10 @@ export interface VersionEvent {
 /** Name prefix of notification consumers. While a bucket has one, its events carry details. */
 export const DETAILED_CONSUMER = 'notify:';
 
-/** Name prefix of the consumers shared by a bucket's listeners. No target name has a colon. */
+/**
+ * Name prefix of the event log consumers that a bucket's listening clients share. The extra colon
+ * avoids clashes with notification targets, whose names have none.
+ */
 export const LISTENER_CONSUMER = `${DETAILED_CONSUMER}:listeners:`;
 
 export function isListenerConsumer(name: string): boolean {
@@ -58,7 +60,7 @@ export const REPLICATION_CONSUMER = 'replication:';
 export const REPORTS_LEASE = 'reports';
 /** The kind of the root documents that pause background jobs. */
 export const PAUSED_JOB = 'paused-job';
-/** The kind of the root documents in which a job's lease holder asks others to share the work. */
+/** The document kind with which a job's leader asks other processes to share the work. */
 export const CALL_FOR_HELP = 'call-for-help';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
@@ -100,10 +102,10 @@ export interface EventLogSummary {
   }[];
 }
 
-/** Selects event logs, so that those who poll do not pay for the logs of others. */
+/** Selects the event logs that a query returns, to keep polling cheap. */
 export interface EventLogFilter {
   /** Only logs with a consumer whose name begins with this. */
   readonly consumerPrefix?: string | undefined;
-  /** Only the logs of these owners in which events wait for one of their listed consumers. */
+  /** Only logs that belong to a listed `owner` and have unhandled events for its `consumer`. */
   readonly waitingFor?: readonly (readonly [owner: string, consumer: string])[] | undefined;
 }

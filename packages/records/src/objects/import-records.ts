@@ -18,7 +18,7 @@ export interface ImportedOrigin {
   readonly lastModifiedMs: number;
   /** The version's sort key. The importer sets it, as only a source listing shows the order. */
   readonly sequence: number;
-  /** For the id `null`: the sequence of the imported version that has this id now. */
+  /** The sequence of the previously imported `null` version that this version replaces. */
   readonly replaces?: number | undefined;
   /** Replaces a future-dated `lastModifiedMs` in point-in-time reads. Since apply version 28. */
   readonly existsSinceMs?: number;

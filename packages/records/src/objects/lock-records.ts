@@ -19,7 +19,7 @@ export interface LockPeriod {
   readonly count: number;
 }
 
-/** Keeps a retention running while it is on, and for its period after the release (O-28). */
+/** An Object Lock hold that retains a version while on, and for a period after release (O-28). */
 export interface EventHold extends LockPeriod {
   readonly isOn: boolean;
   /** When the event hold last changed. Between regions, the last writer wins. */
@@ -37,7 +37,6 @@ export type LegalHold = Readonly<Record<string, number>>;
 /** A {@link LegalHold} takes counters from at most this many regions. */
 export const HOLD_REGIONS_MAX = 32;
 
-/** The Object Lock attributes of a version. */
 export interface VersionLock {
   readonly retention?: Retention | undefined;
   readonly legalHold?: LegalHold | undefined;
@@ -76,7 +75,7 @@ export interface LockDecision {
   readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
-  /** The lock before the command. Of the per-region legal holds it keeps one, active if any is. */
+  /** The lock before the command. Legal holds of all regions are merged: on if any is on. */
   readonly before: VersionLock;
   /** The lock that the command asked for. Empty for `delete`. */
   readonly after: VersionLock;
@@ -97,7 +96,7 @@ export interface LockTrailRecovery {
 
 /** An entry of an index group's lock trail, the hash-chained Object Lock audit log. */
 export interface LockTrailEntry {
-  /** A {@link LockDecision} or {@link LockTrailRecovery} as JSON text, so that all hash alike. */
+  /** A {@link LockDecision} or {@link LockTrailRecovery}, as the exact JSON text that is hashed. */
   readonly decision: string;
   readonly hash: string;
 }

@@ -4,7 +4,7 @@ import { fieldsExcept } from '../fields-except';
 import type { EncryptedStream } from './encryption-records';
 import type { VersionAttributes } from './version-attributes';
 
-/** Records of the `index-*` groups: objects, uploads and the work that follows from commits. */
+/** Records of the index groups: objects, multipart uploads and queued background work. */
 
 export type VersioningState = 'unversioned' | 'enabled' | 'suspended';
 
@@ -94,11 +94,10 @@ export interface VersionHead extends VersionAttributes {
   readonly partsCount: number;
   /** The multipart upload that became this version. A replica has none. */
   readonly uploadId?: string;
-  /** Key of the body's record. Set when it is not `sequence`, or versions may share the body. */
+  /** Id of the record with the version's body. Set if it is not `sequence`, or may be shared. */
   readonly bodyId?: number;
   /** Set for a version that a rewind made: the time at which that rewind began. */
   readonly rewindMs?: number;
-  /** True for a version that was imported from another store. */
   readonly isImported?: true;
   /** Replaces `lastModifiedMs` in point-in-time reads, when an import's source future-dated it. */
   readonly existsSinceMs?: number;
@@ -138,20 +137,20 @@ export interface UploadRecord extends VersionAttributes {
   readonly initiatorId?: string;
   readonly checksumAlgorithm: ChecksumAlgorithm | null;
   readonly checksumType: ChecksumType | null;
-  /** Set when a replica of a single-request upload is sent in parts. The version shows no parts. */
+  /** Set when this multipart upload replicates a single-part object. The result shows no parts. */
   readonly whole?: WholeBody;
 }
 
 /**
- * What is known of the bytes of an object before an upload brings them in parts. With `streams`,
- * the parts are slices of their ciphertext, and have no streams of their own (R-25).
+ * The size and digests of a single-part object that is replicated as a multipart upload. If it is
+ * sent as ciphertext, `streams` describes its encryption, and parts are plain slices of it (R-25).
  */
 export type WholeBody = Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> &
   Pick<VersionBody, 'streams'>;
 
 type OtherField = Exclude<keyof VersionHead | keyof UploadRecord, keyof VersionAttributes>;
 
-/** The non-attribute fields of heads, drafts and uploads. The type keeps the list complete. */
+/** The version and upload fields outside `VersionAttributes`. The compiler checks the list. */
 const OTHER_FIELDS = {
   bucketId: true,
   key: true,

@@ -55,7 +55,7 @@ export interface OutboxEntry {
 /** The number of entries of each kind, as `repairEntries` and so on. */
 export type OutboxEntryCounts = Readonly<Record<`${OutboxKind}Entries`, number>>;
 
-/** Makes the counts of all kinds, for example a sum over the index groups. */
+/** Builds an `OutboxEntryCounts` by calling `count` for each of its fields. */
 export function countOutboxEntries(
   count: (name: keyof OutboxEntryCounts) => number,
 ): OutboxEntryCounts {

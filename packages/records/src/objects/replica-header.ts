@@ -57,9 +57,9 @@ export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaO
 export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs' | 'isRepair'>;
 
 /**
- * The value of {@link REPLICA_HEADER} for a copy of this version, which `region` sends. The version
- * can itself be a replica, whose tags or ACL were changed there. It keeps its origin. With
- * `isInParts`, the value also tells about the bytes, unless the version was uploaded in parts.
+ * Encodes the {@link REPLICA_HEADER} with which `region` replicates a version. A version that is
+ * itself a replica keeps its origin. If a single-part version is sent as a multipart upload
+ * (`isInParts`), the header also carries its original size, ETag and checksum.
  */
 export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = false): string {
   const { completeMs, revokedMs, isRepair, ...head } = sent;
@@ -79,10 +79,7 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
 }
 
-/**
- * Returns the attributes for a replica; null when the text is not a valid value. Any tenant can
- * send it, so a field that we do not know makes it invalid.
- */
+/** Decodes the replica header; null if invalid. It is untrusted, so unknown fields are invalid. */
 export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   const fields = parseFields(text);
   if (!hasOnly(fields, SENT_FIELDS) || fields['replica'] === undefined) return null;

@@ -3,7 +3,7 @@ import type { DocumentKind } from '../cluster/document-kind';
 import { hasOnly, isName, isText } from '../field-checks';
 import type { VersionHead } from './object-records';
 
-/** The kind of the one root document that has the days of the default recovery window. */
+/** The document that stores the cluster's default recovery window, in days. */
 export const RECOVERY_WINDOW: DocumentKind<number> = 'recovery-window';
 export const DEFAULT_WINDOW = 'default';
 export const WINDOW_DAYS_MAX = 3_650;
@@ -15,7 +15,7 @@ export interface PendingWindow {
   readonly requestedMs: number;
 }
 
-/** The documents of pending requests, named by bucket id or {@link DEFAULT_WINDOW}. */
+/** Pending requests to shorten a recovery window, by bucket id or {@link DEFAULT_WINDOW}. */
 export const PENDING_WINDOW: DocumentKind<PendingWindow> = 'pending-window';
 
 /** The time interval over which a `ChangeCount` aggregates overwrites and deletes. */
@@ -42,7 +42,6 @@ export function isTracking(value: unknown): boolean {
   );
 }
 
-/** The parameters of a point-in-time read. */
 export interface PointInTime {
   readonly timeMs: number;
   /** False treats the versions in the recovery window as gone. */
@@ -89,7 +88,7 @@ export type RewindStep = { readonly key: string } & (
 export interface RewindChange {
   /** The sequence of the current version; 0 when the key has none. */
   readonly currentSequence: number;
-  /** The version to restore; null deletes the key. `serial` identifies an already deleted one. */
+  /** The version to restore; null deletes the key. `serial` is set if that version was deleted. */
   readonly source: {
     readonly versionId: string;
     readonly sequence: number;

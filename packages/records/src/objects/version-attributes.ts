@@ -50,15 +50,15 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
   readonly isByLifecycle?: true;
-  /** Set for a draft or an upload of an import. Its version has `isImported` instead. */
+  /** Set while a version is being imported. Once committed, it has `isImported` instead. */
   readonly imported?: ImportedOrigin;
   /** The ETag that another store gave to the bytes. The version shows it instead of ours. */
   readonly foreignEtag?: string;
 }
 
 /**
- * How far the clock of another region may be ahead. A replica from further in the future would
- * stay above all that is written to its key until then.
+ * How far in the future a replica's timestamp may be. It is limited because a future-dated replica
+ * stays the current version, hiding newer writes, until that time.
  */
 export const REPLICA_AHEAD_MS_MAX = 24 * 3_600_000;
 
@@ -73,8 +73,8 @@ export interface ReplicaOrigin {
   /** When this region stored the replica. The metadata sets it. */
   readonly receivedMs?: number;
   /**
-   * Every change that the region acknowledged before this time has arrived. The copy only carries
-   * this recovery point: it is stored with the bucket, not with the version.
+   * All changes that the source region acknowledged before this time have been replicated. This
+   * time is piggybacked on a replica, but stored with the bucket.
    */
   readonly completeMs?: number;
   /**
@@ -88,8 +88,8 @@ export interface ReplicaOrigin {
    */
   readonly horizonMs?: number;
   /**
-   * Admits a numeric version id, so that log entries of 1.0 with such an id stay refused on replay.
-   * Only the receiving gateway sets it. It is not stored with the version.
+   * Allows a numeric version id. Release 1.0 rejected those, and its log entries must replay the
+   * same way. Only the receiving gateway sets this flag. It is not stored with the version.
    */
   readonly hasNumericId?: true;
   /** True when replication restores a version that the destination had deleted. Not stored. */

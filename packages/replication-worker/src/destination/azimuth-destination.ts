@@ -62,7 +62,7 @@ export class AzimuthDestination implements Destination {
     } catch (error) {
       const isDenied = error instanceof DestinationError && error.reason.endsWith('NotPermitted');
       if (!isDenied || content.ciphertext === undefined) throw error;
-      // A policy that forbids only SSE-C must not stop the copies of other versions.
+      // The denial may apply only to SSE-C. If the destination still works, fail just this version.
       await this.check(signal);
       throw new DestinationError('version', error.reason, error);
     }
@@ -124,19 +124,22 @@ export class AzimuthDestination implements Destination {
   }
 
   /**
-   * Tests whether the destination accepts versions dated `timeMs`, which may be in its future. The
-   * probe sends it as an attribute change time, which every release checks before the body.
+   * Tests whether the destination accepts versions dated `timeMs`, which may be in its future. A
+   * probe PUT carries it in `changed`, which every Azimuth release validates before the body.
    */
   async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
     const response = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
     if (response.code === 'InvalidArgument') return false;
-    // A policy may deny the key of the probe, and still allow the copy.
+    // Tolerate AccessDenied: a policy may deny the probe's object key but allow the real ones.
     if (response.code !== 'BadDigest' && response.code !== 'AccessDenied')
       requireDone('PutObject', response);
     return true;
   }
 
-  /** Throws if the destination rejects `head` as future-dated. A failed PUT would not say why. */
+  /**
+   * Throws if the version's timestamps are too far ahead of the destination's clock. This is probed
+   * in advance, because a rejected PUT would not state the reason.
+   */
   async #requireHorizon(head: SentHead, signal: AbortSignal): Promise<void> {
     const timeMs = Math.max(
       Math.floor(head.sequence / SEQUENCES_PER_MS),
@@ -148,10 +151,7 @@ export class AzimuthDestination implements Destination {
       throw new DestinationError('version', horizonReason(timeMs));
   }
 
-  /**
-   * Sends a PUT with a wrong Content-MD5, which exercises everything but the write. An always-false
-   * precondition would need more permissions than copies do.
-   */
+  /** Tests the destination without storing anything, by sending a PUT with a wrong Content-MD5. */
   #probe(
     attributes: Pick<VersionHead, 'legalHold' | 'changed'>,
     signal: AbortSignal,

@@ -19,8 +19,8 @@ export function ciphertextHeader({
 }
 
 /**
- * Builds the headers and body that send a ciphertext. The stored digests cover the plaintext, so it
- * gets its own checksum (R-20).
+ * Builds the headers and body that send SSE-C ciphertext. It adds a CRC of the ciphertext, because
+ * the stored digests cover only the plaintext (R-20).
  *
  * @param facts null for a slice of a ciphertext that CreateMultipartUpload has described
  */

@@ -17,7 +17,6 @@ export interface CopiedPart {
   readonly stream?: EncryptedStream | undefined;
 }
 
-/** A part that the destination has. */
 export type StoredPart = Pick<VersionPart, 'partNumber' | 'sizeBytes' | 'etag'>;
 
 /** Plans a copy's parts: the source's own if any, to keep the ETag, else parts of `partBytes`. */

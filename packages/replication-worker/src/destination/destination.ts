@@ -6,13 +6,12 @@ import type { EncryptedStream, SentHead, VersionHead, VersionPart } from '@azimu
 export interface Destination {
   /** Copies a version durably. Returns the copy's id if the destination assigns one, else null. */
   putVersion(head: SentHead, content: VersionContent, signal: AbortSignal): Promise<string | null>;
-  /** Copies a delete marker. */
   putMarker(head: SentHead, signal: AbortSignal): Promise<void>;
   /** Updates the tags and ACL of an existing copy. Returns false when there is no copy. */
   putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean>;
   /**
-   * Returns the first of `heads`, all of one key, whose copy is the destination's current version.
-   * Only a destination that orders versions by arrival has this; there each `put…` adds a version.
+   * Given versions of one key, returns the first whose copy is current at the destination. Defined
+   * only for destinations that order versions by arrival, where every PUT adds a version.
    */
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
   /** Throws unless the destination bucket accepts copies now. */

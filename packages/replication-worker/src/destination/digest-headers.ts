@@ -5,7 +5,7 @@ import { withTrailingChecksum } from '@azimuth/s3-protocol';
 
 import type { VersionContent } from './destination';
 
-/** What the source has stored about the bytes of a version or of a part. */
+/** The stored ETag and checksum of a version or part that is being replicated. */
 export interface Digests {
   readonly etag: string;
   /** The ETag computed from the data. Set when `etag` was imported from another store. */

@@ -20,11 +20,10 @@ export interface SentVersion {
   readonly headers: Readonly<Record<string, string>>;
   /** Size of the parts when the source has none. */
   readonly partBytes: number;
-  /** True when the destination returns the same upload to the next attempt. */
+  /** True if a retry can resume the multipart upload, so a failed attempt need not abort it. */
   readonly isContinued: boolean;
 }
 
-/** A multipart upload in progress at the destination. */
 interface Upload extends SentVersion {
   readonly bucket: RemoteBucket;
   /** The query parameter that names the upload. */
@@ -119,7 +118,7 @@ async function contentOf(
   return hasPartChecksums(head) ? { body } : withCrc(body);
 }
 
-/** True when the checksum of the version follows from checksums of its parts. */
+/** True if part checksums can yield the version's checksum: it is multipart, or has a CRC. */
 function hasPartChecksums({ checksum, partsCount }: VersionHead): boolean {
   return partsCount > 0 || (checksum?.algorithm.startsWith('CRC') ?? false);
 }

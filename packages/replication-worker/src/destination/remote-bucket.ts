@@ -10,14 +10,12 @@ import type { VersionContent } from './destination';
 import { failureOfResponse, failureOfTransfer } from './destination-failure';
 import type { SentOperation } from './destination-failure';
 
-/** The address and credentials of a destination bucket. */
 export interface DestinationAddress {
   /** Name of the destination bucket. */
   readonly bucket: string;
   readonly target: ReplicationTarget;
   /** The decrypted `target.sealedSecretKey`. */
   readonly secretKey: string;
-  /** Name of the region that sends the copies. */
   readonly region: string;
 }
 

@@ -28,11 +28,10 @@ import { copyInParts } from './multipart-copy';
 import { RemoteBucket, requireDone, VERSIONING } from './remote-bucket';
 import type { DestinationAddress, RemoteResponse } from './remote-bucket';
 
-/** Metadata of a copy that names its source, because the copy gets an id of its own. */
+/** User metadata header with the source's version id, as the destination assigns its own ids. */
 const SOURCE_HEADER = 'x-amz-meta-azimuth-version-id';
-/** The limit of S3 for user metadata. */
 const METADATA_BYTES_MAX = 2_048;
-/** With this user metadata, MinIO stores the files of an archive under their names instead. */
+/** The user metadata key that makes MinIO unpack an uploaded archive instead of storing it. */
 const EXTRACT_METADATA = 'snowball-auto-extract';
 /** MinIO's suffix for folder objects: it stores the key `a/` as `a__XLDIR__`. */
 const FOLDER_SUFFIX = '__XLDIR__';
@@ -106,8 +105,8 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * Copies the tags and lock to each copy of the version. Returns false when no copy with a
-   * recorded id exists, because replication verification finds no others.
+   * Copies the tags and lock to each copy of the version. Returns false unless one of them has a
+   * version id that we recorded, because replication verification finds copies only by those ids.
    */
   async putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean> {
     const { key, retention } = head;
@@ -136,7 +135,7 @@ export class S3Destination implements Destination {
     return known.some((versionId) => versionIds.has(versionId));
   }
 
-  /** See `Destination.findOnTop`. Delete markers have no metadata, so any marker matches. */
+  /** Finds which of `heads` is current at the destination. Any two delete markers match. */
   async findOnTop(
     heads: readonly VersionHead[],
     signal: AbortSignal,
@@ -262,7 +261,7 @@ export class S3Destination implements Destination {
     return versionId;
   }
 
-  /** The recorded version ids of a version's copies, except `null`, which another may reuse. */
+  /** The destination's version ids for a version's copies. Omits `null`, which is not unique. */
   #idsOf({ replication }: VersionHead): readonly string[] {
     return (lookUp(replication, this.#name)?.copyIds ?? []).filter((id) => id !== 'null');
   }
@@ -328,7 +327,7 @@ export class S3Destination implements Destination {
   async #headersOf({ key, versionId, signal }: Copy): Promise<RemoteResponse['headers'] | null> {
     const query = `versionId=${encodeValue(versionId)}`;
     const response = await this.#bucket.tryRequest({ method: 'HEAD', key, query }, signal);
-    // The copy is deleted, its id is from another store, or someone wrote it with SSE-C.
+    // 404: the copy was deleted. 400: its version id is from another store, or it uses SSE-C.
     if (response.status === 404 || response.status === 400) return null;
     return requireDone('GetObject', response).headers;
   }
@@ -382,15 +381,15 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
 }
 
 /**
- * The legal hold status for a copy. It also substitutes for an event hold (O-34), which a store may
- * silently ignore: the copy's retention would then expire while its source is on hold.
+ * Returns the legal hold status for a copy. An event hold is also sent as a legal hold (O-34),
+ * because the destination may ignore event holds and let the copy's retention expire.
  */
 function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   if (isHeld(lock) || activeEventHold(lock.retention) !== undefined) return 'ON';
   return lock.legalHold === undefined ? undefined : 'OFF';
 }
 
-/** True if the source's event hold was released, so the legal hold that emulated it must end. */
+/** True if the copy's legal hold only emulated the source's event hold, which is now released. */
 function endsStandIn(lock: VersionLock): boolean {
   return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
 }

@@ -10,12 +10,12 @@ import type { AuthorityMaterial, CertificateRequest } from '../transport';
 
 /** `notBefore` of cluster certificates: 1970, so that clock skew cannot prevent connections. */
 const VALID_SINCE = new Date(0);
-/** Certificates for browsers are backdated only this much: Apple limits their validity period. */
+/** How far browser certificates are backdated. Kept short, as Apple limits the validity period. */
 const CLOCK_SKEW_MS = 3_600_000;
 const KEY_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256' };
 const SIGNING_ALGORITHM = { name: 'ECDSA', hash: 'SHA-256' };
 
-/** Loads the X.509 library lazily, because no running role needs it. */
+/** Loads the X.509 library on first use, since serving requests does not need it. */
 async function loadX509(): Promise<typeof X509> {
   // The library's container (tsyringe) needs this polyfill first.
   await import('reflect-metadata');

@@ -15,7 +15,7 @@ export function fetchCertificate(address: HostPort, tls: TlsMaterial): Promise<C
       timeout: CONNECT_TIMEOUT_MS,
       secureContext: secureContextOf(tls),
       ALPNProtocols: ['h2'],
-      // The chain is verified. The caller judges the identity.
+      // Skip only the host name check. TLS verifies the chain, and the caller checks the identity.
       checkServerIdentity: () => undefined,
     });
     const fail = (code: StoreErrorCode, reason: string, isFrozen = false): void => {

@@ -48,7 +48,8 @@ export async function listen(
       serve(call, handler);
       return;
     }
-    // We are closed: drop the connection so that the peer redials. Deferred: Node still reads it.
+    // The server is closing, so drop the connection to make the peer reconnect. Defer that, because
+    // Node is still reading from it.
     setImmediate(() => session?.destroy());
     end(call, { code: STATUS.UNAVAILABLE, details: 'the server is closed' });
   };

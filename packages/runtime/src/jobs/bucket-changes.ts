@@ -22,8 +22,8 @@ export class BucketChanges {
 }
 
 /**
- * Returns a function that lists the wanted buckets. It looks only at those that have changed, and
- * returns the same array until one of the wanted ones does.
+ * Returns a function that lists the buckets that match `isWanted`. It retests only changed buckets,
+ * and returns the same array as long as the result is unchanged.
  */
 export function selectBuckets(
   view: BucketView,

@@ -99,7 +99,6 @@ export async function runTimeSlice<Purpose extends ScanPurpose, Context extends 
     isFinished = false;
     break;
   }
-  // A bucket without versions has a result too.
   result ??= await job.add(result, NO_VERSIONS, context, scan);
   const progress = { bucketId, purpose, revision, afterKey, result, isFinished };
   await metadata.root('SaveBucketScan', progress, { signal });

@@ -47,7 +47,7 @@ export class BucketSchedule {
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
-  /** Postpones a bucket, unless its `stampOf` value has changed since the job read `bucket`. */
+  /** Skips a bucket until `untilMs`, unless it has changed (per `stampOf`) since it was read. */
   postpone(bucket: BucketRecord, untilMs: number): void {
     const entry = this.#entries.get(bucket.name);
     if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))

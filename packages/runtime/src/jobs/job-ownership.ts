@@ -22,14 +22,13 @@ const HELP_TTL_MS = 5 * 60_000;
 export interface WorkShare {
   /** True for the leader, which also counts the work of the others. */
   readonly isLeader: boolean;
-  /** The number of processes that share the work. */
   memberCount(): number;
   owns(partitionId: string): boolean;
 }
 
-/** A period in which this process owns work, either as the leader or as a member. */
+/** A period during which this process runs its share of background jobs, as leader or member. */
 export interface OwnershipTerm {
-  /** Aborts when the term ends. */
+  /** Aborts when this process stops owning the work. */
   readonly signal: AbortSignal;
   readonly share: WorkShare;
   /** The root Raft group's clocks as of the last lease renewal; see {@link Lease}. */
@@ -41,15 +40,17 @@ interface OwnershipOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The name of the leader's lease. That of a member is `name/holder`. */
+  /** The name of the leader's lease. A process that shares the work holds `name/holder`. */
   readonly name: string;
   /** This process's candidacy for leader. Absent when the work has no leader. */
   readonly leader?: Candidate;
-  /** How this process applies for a share of the work. If there is a leader, only on request. */
+  /**
+   * This process's candidacy for a share of the work. If the work has a leader, the process applies
+   * only when the leader asks for help.
+   */
   readonly member?: Candidate;
 }
 
-/** How this process applies for a lease. */
 interface Candidate {
   /** Identifies this process among all candidates. */
   readonly holder: string;
@@ -71,9 +72,9 @@ type Work = (term: OwnershipTerm) => Promise<void>;
  * or both. Two processes can briefly own the same work, so jobs must be idempotent. See
  * docs/decisions/0054-job-ownership.md.
  *
- * C1 Each partition has an owner while there is a leader. A leader that is no member owns them all.
- * C2 A help request expires unless a busy process renews it. Until the next, members hold no lease.
- * C3 The work of a term begins only when that of the last term has ended.
+ * C1 While there is a leader, each partition has an owner. A non-member leader owns them all.
+ * C2 With `leader` configured, members hold leases only while a busy process requests help.
+ * C3 The work of a lease term begins only after the previous term's work has ended.
  */
 export class JobOwnership {
   readonly #options: OwnershipOptions;
@@ -88,7 +89,8 @@ export class JobOwnership {
 
   constructor(options: OwnershipOptions) {
     const { name, leader, member } = options;
-    // A leader without a member lease owns all partitions, and would duplicate others' work (C1).
+    // The leader keeps its member lease even when unfit. Without that lease it would claim all
+    // partitions, and duplicate the other members' work (C1).
     const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
     this.#options = options;
     this.#leaderLease = leader && new Lease({ ...options, ...leader });
@@ -157,7 +159,7 @@ export class JobOwnership {
     const { clock, logger, name } = this.#options;
     const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
     if (isRecent()) return;
-    // Check again inside the update: many processes may request help before they see the first.
+    // Check again inside the update, because another process may have just requested help.
     await this.#helpRequests
       .update(name, (last) =>
         isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + HELP_TTL_MS,
@@ -190,7 +192,7 @@ export class JobOwnership {
     }
   }
 
-  /** Renews this process's member lease for as long as the work is to be shared. */
+  /** Renews the lease that gives this process a share of the jobs, for as long as it is needed. */
   async #participate(
     lease: Lease,
     work: Work,
@@ -267,7 +269,7 @@ export class JobOwnership {
     this.#options.logger.info({ lease: lease.name, isHeld: false }, 'the lease changed');
   }
 
-  /** How much longer work sharing is requested; 0 if the requester's clock was far ahead. */
+  /** Time until the request to share this job's work expires; 0 if implausibly far ahead. */
   #helpLeftMs(untilMs = this.#helpRequests.all().get(this.#options.name) ?? 0): number {
     const leftMs = untilMs - this.#options.clock.wallMs();
     return leftMs <= 2 * HELP_TTL_MS ? leftMs : 0;

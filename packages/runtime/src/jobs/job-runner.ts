@@ -97,13 +97,12 @@ class JobLoop {
   readonly job: Job;
   readonly #host: JobHost;
   readonly #slots: FairSemaphore;
-  /** The partitions that wait or run, by id. */
   readonly #partitions = new Map<string, PartitionRun>();
   /** The abort controller of all runs, so it also cancels work that an earlier run left behind. */
   #abort = new AbortController();
   #running: Promise<void> | null = null;
   #isWoken = false;
-  /** Monotonic time of the last successful run; null when the next run must not be skipped. */
+  /** Monotonic time of the last success, for skipping runs while idle. Null forces the next run. */
   #doneMs: number | null = null;
   #isClosed = false;
   #cancelTimer: () => void = () => undefined;
@@ -152,7 +151,7 @@ class JobLoop {
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
       if (this.#mayRest()) {
-        // Sleep at least until the shared timer tick, or we would wake only to skip again.
+        // The job is idle. Sleep at least until the process-wide timer tick, to save wakeups.
         this.#schedule(Math.max(this.#delayAfter(true), untilBeatMs(this.#host.clock)));
         return;
       }
@@ -172,7 +171,7 @@ class JobLoop {
   #mayRest(): boolean {
     const { clock, quiescence } = this.#host;
     if (quiescence === undefined || this.#doneMs === null || !quiescence.isQuiesced()) return false;
-    // Align to the quiesced interval, so that all jobs run on the same timer tick.
+    // Count to the next shared tick of the idle interval, so that all jobs wake up together.
     const untilMs = untilBeatMs(clock, quiescence.intervalMs);
     return (
       clock.monotonicMs() - this.#doneMs + untilMs <= quiescence.intervalMs + QUIESCED_SLACK_MS

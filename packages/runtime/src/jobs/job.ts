@@ -19,9 +19,9 @@ interface SimpleJob extends Schedule {
 export interface Partition {
   /** Identifies the partition within its job. */
   readonly id: string;
-  /** The account charged for the partition. Accounts share the job's permits round-robin. */
+  /** The account that the work is for. The job schedules its accounts round-robin. */
   readonly account: string;
-  /** Does the work. It may start long after its listing, so it must check that it is due. */
+  /** Does the work. It must check that the work is still due, as it may have queued for long. */
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export interface Partition {
  * the most work would delay the next partition of every other account.
  */
 export interface PartitionedJob extends Schedule {
-  /** Maximum concurrent partitions. One account gets at most half. */
+  /** How many of the job's partitions may run at once. One account gets at most half. */
   readonly slots: number;
   /**
    * While partitions are queued, each is followed by a pause of this multiple of its duration, at

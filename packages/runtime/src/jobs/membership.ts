@@ -44,7 +44,7 @@ export class Membership {
     return isOurs;
   }
 
-  /** Records a listing of all member leases. A new expiry time is a heartbeat. */
+  /** Records the members' leases. A changed expiry time counts as a heartbeat of the holder. */
   observe(leases: readonly { holder: string; expiresMs: number }[], nowMs: number): void {
     const seen = leases.map(({ holder, expiresMs }): [string, Sighting] => {
       const before = this.#sightings.get(holder);

@@ -27,7 +27,7 @@ export function windowMsOf(
   return days === 0 ? 0 : days * dayMsOf(view.map().settings);
 }
 
-/** Returns the argument that makes a write record point-in-time history, if the bucket keeps it. */
+/** Returns a write command's `tracking` argument, which enables history for point-in-time reads. */
 export function trackingOf(
   bucket: Pick<BucketRecord, 'owner' | 'versioning' | 'windowDays'>,
   author: string,

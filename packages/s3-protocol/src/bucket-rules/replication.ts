@@ -200,7 +200,7 @@ export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readon
 export function awaitsCopy({ replication }: VersionHead, abandoned: readonly string[]): boolean {
   return Object.entries(replication ?? {}).some(
     ([name, { status, reason }]) =>
-      // Do not wait to replicate a change to a version that the destination has deleted.
+      // If the destination has deleted the version, replication can never complete, so do not wait.
       status !== 'COMPLETED' && reason !== 'DstVersionNotFound' && !abandoned.includes(name),
   );
 }

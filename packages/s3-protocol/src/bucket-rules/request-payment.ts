@@ -4,7 +4,7 @@ import { storedConfiguration } from './stored-configuration';
 
 export type RequestPayer = 'BucketOwner' | 'Requester';
 
-/** True when the requester pays, and this account is not the owner, who always pays. */
+/** True if the bucket has Requester Pays enabled and the account is not its owner. */
 export function paysForRequests(bucket: BucketRecord, canonicalId: string): boolean {
   return (
     storedConfiguration(bucket, 'request-payment') === 'Requester' && canonicalId !== bucket.owner

@@ -78,7 +78,7 @@ function redirectOf({ condition, redirect }: RoutingRule, at: WebsiteLocation): 
     const rest = at.key.slice((condition?.keyPrefix ?? '').length);
     path = encodeText(replaceKeyPrefixWith) + encodeKey(rest);
   }
-  // Another host is assumed to be virtual-hosted, so its path has no bucket name.
+  // A redirect to another host omits the bucket from the path: we assume virtual-hosted style.
   const base = hostName === null ? at.basePath : '/';
   return {
     statusCode: statusCode ?? MOVED_PERMANENTLY,

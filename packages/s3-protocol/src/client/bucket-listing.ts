@@ -101,7 +101,7 @@ export function listQuery(request: ListRequest, cursor: ListCursor | null): Quer
   };
   if (operation === 'ListObjectVersions')
     return { ...shared, versions: '', 'key-marker': key, 'version-id-marker': versionId };
-  // A store that ignores `list-type` returns a marker instead of a token.
+  // Fall back to ListObjects V1 if the store answered a V2 request with a marker.
   return operation === 'ListObjects' || key !== undefined
     ? { ...shared, marker: key }
     : { ...shared, 'list-type': '2', 'continuation-token': token };

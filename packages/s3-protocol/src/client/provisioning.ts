@@ -64,7 +64,10 @@ export class Provisioner {
     requireSuccess(await this.#s3.send({ method: 'DELETE', path: pathOf(name) }), 'NoSuchBucket');
   }
 
-  /** Ensures the user exists, and returns a new key. Its oldest key, possibly in use, is kept. */
+  /**
+   * Creates the user if needed, and returns a new access key. Deletes the user's earlier keys,
+   * except the oldest, which may be in use.
+   */
   async createUser(user: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
     const { name: UserName, path: Path, bucket, actions } = user;
     const Resource = [

@@ -6,13 +6,11 @@ export interface S3Credentials {
   readonly region: string;
   readonly accessKey: string;
   readonly secretKey: string;
-  /** The session token, for temporary credentials. */
   readonly sessionToken?: string | undefined;
   /** The SigV4 service name: `s3` by default, or `iam` or `sts` at the same endpoint. */
   readonly service?: string;
 }
 
-/** The parts of a request that are signed, besides its host and time. */
 export interface SignableRequest {
   readonly method: string;
   /** The percent-encoded request path. */

@@ -30,7 +30,7 @@ export interface RequestHead {
   readonly control: ControlAddress['control'] | null;
 }
 
-/** The request as Node received it: no values that Node derives. */
+/** The unparsed method, URL and headers of an HTTP request. */
 export interface RawRequest {
   readonly method: string;
   readonly url: string;

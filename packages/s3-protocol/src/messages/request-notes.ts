@@ -7,7 +7,7 @@ export interface RequestNotes {
   errorCode?: string;
   /** An unexpected error that the client saw as an internal error. */
   internalError?: unknown;
-  /** The parameters that name the targets of the request. */
+  /** The audit event's `requestParameters`: what the request acts on, such as a KMS key id. */
   parameters?: Readonly<Record<string, string | undefined>>;
   /** The request's XML or JSON body, if it has one. */
   document?: Buffer;

@@ -233,14 +233,12 @@ export type S3ErrorCode = keyof typeof S3_ERRORS;
 export type S3ErrorDetail = Readonly<Record<string, string | number>>;
 
 export interface S3ErrorOptions {
-  /** Replaces the default message. */
   readonly message?: string;
   /** Additional response headers, by lower-case name. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly cause?: unknown;
 }
 
-/** Value of the Retry-After header of a 503, in seconds. */
 const RETRY_AFTER_SECONDS = 1;
 
 /** An error of the S3 API. `http/` renders it. */

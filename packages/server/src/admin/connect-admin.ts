@@ -19,9 +19,9 @@ import { openTunnel } from './open-tunnel';
 export const SERVER_SCHEME = 'azimuth://';
 
 /**
- * Connects to the admin API of one of these servers, a ready one if possible. If none serves it
- * (they are stopped or busy, or run release 1.0) or there is only a bare admin identity, this
- * process runs the same audited session in their place.
+ * Connects to the admin API of one of these servers, preferring a ready one. If all are stopped,
+ * busy or on release 1.0, or the settings name no server, this process runs the admin operations
+ * itself, with the same auditing.
  */
 export async function connectAdmin(
   candidates: readonly AdminSettings[],

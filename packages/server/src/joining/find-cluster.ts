@@ -56,7 +56,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
       if (step.kind === 'bootstrap') bootstrap(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
-    // Keep listening briefly, or slower initial members must wait until our metadata node starts.
+    // Keep answering handshakes briefly, so that slower servers can also finish bootstrapping.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
     if (isAwaited) await Promise.all([context.certificates.refresh(), clock.sleep(LINGER_MS)]);
   } finally {
@@ -131,7 +131,7 @@ async function tryToJoin(
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    // Store the initial index group count: a restore may undo splits, and nodes discover the rest.
+    // Store the number of index groups at bootstrap, because a restore may undo later splits.
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',

@@ -7,7 +7,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 /** The cluster id in the certificate of a server that has no cluster yet. */
 export const NO_CLUSTER = '0'.repeat(32);
 
-/** The identity with which a server of the `join` list has responded. */
+/** The address, node id and cluster id that a server in the `join` setting has reported. */
 export interface Handshake extends MetadataPeer {
   readonly clusterId: string;
 }

@@ -1,7 +1,7 @@
 /**
- * Detects an accidental second cluster. A wiped first server may bootstrap with a new cluster
- * secret, which locks out its former peers. With configured root credentials, clients would not
- * notice. So those peers alert it on its admin port, proving that they have the same credentials.
+ * Detects an accidental second cluster. A wiped server may bootstrap again with a new secret that
+ * locks out its former peers, while clients' root credentials still work. The peers therefore alert
+ * the server on its admin port, and authenticate by proving that they have the same credentials.
  */
 import { createHmac } from 'node:crypto';
 
@@ -14,8 +14,8 @@ import type { ServerContext } from '../server-context';
 const CALL_TIMEOUT_MS = 1_000;
 
 /**
- * The admin route by which former peers tell a wiped server that it has bootstrapped a second
- * cluster. Served only if this startup generated the cluster secret.
+ * Returns the admin route by which a wiped server's former peers tell it that it has mistakenly
+ * bootstrapped a new cluster. Served only if this startup generated the cluster secret.
  */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
@@ -29,7 +29,7 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
   return { [pathOf(context)]: notice };
 }
 
-/** Tells a server with another cluster secret that this cluster expects it. Never rejects. */
+/** Tells a server with another cluster secret that we expect a member there. Never rejects. */
 export async function notifyForeignServer(
   context: ServerContext,
   { host, port }: HostPort,

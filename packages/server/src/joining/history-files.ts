@@ -21,11 +21,11 @@ const DISK_IDENTITY = 'disk.json';
 export class HistoryFiles {
   readonly #context: ServerContext;
   readonly #ofData: HistoryFile;
-  /** Each disk's file with the last seen Raft position, by path. Added only once it is read. */
+  /** The files that store the last seen Raft position, by disk path. Omits disks not yet read. */
   readonly #ofDisks = new Map<string, HistoryFile>();
   /** The disks whose stored Raft position is not read yet, each with any read in flight. */
   readonly #unread: Map<string, Promise<void> | null>;
-  /** Each disk's Raft log index by disk id, as read from the data directory at startup. */
+  /** The Raft log index that each disk should have stored, by disk id. Detects disk rollbacks. */
   readonly #recorded: ReadonlyMap<string, number>;
 
   /** Advances the process's last seen Raft position to the one stored in the data directory. */
@@ -39,9 +39,8 @@ export class HistoryFiles {
   }
 
   /**
-   * Advances the process's last seen Raft position from the disks not read yet. Never rejects.
-   *
-   * @param hung the disks not to wait for
+   * Reads the Raft position stored on each disk not read yet, and advances this process's last seen
+   * position to it. Does not wait for the `hung` disks. Never rejects.
    */
   async load(hung: readonly string[] = []): Promise<void> {
     for (const [path, running] of this.#unread)
@@ -68,8 +67,8 @@ export class HistoryFiles {
     if (old.length === 0) return;
     const hint = 'see "Rolled-back disks under newer metadata" in docs/operations/server.md';
     logger.error({ disks: old, hint }, 'disks were rolled back; they lack the newer shards');
-    // If all disks were rolled back, flag it for `azimuth status`. Blobs written since have no
-    // shard left, and shard verification only notices blobs that still have one.
+    // If all disks were rolled back, flag it for `azimuth status`. Shard verification cannot detect
+    // this loss: it finds blobs by their shards, and the lost blobs have none left.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
@@ -79,8 +78,8 @@ export class HistoryFiles {
     const { nodes, clock } = this.#context;
     const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
-      // Reaching `markIndex` (objects have changed) forces an immediate write. Force it on one disk
-      // only, which suffices to expose a rolled-back data directory.
+      // Passing `markIndex` makes the file be written at once when objects have changed. Do that on
+      // one disk only, which is enough to detect a later rollback of the data directory.
       for (const [n, file] of [...this.#ofDisks.values()].entries())
         file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
@@ -114,7 +113,7 @@ export class HistoryFiles {
   async #read(path: string): Promise<void> {
     const file = this.#fileIn(path, DISK_IDENTITY);
     try {
-      // A disk that is not formatted yet must stay empty.
+      // Skip an unformatted disk (`stat` throws): it must stay empty, so it gets no history file.
       await this.#context.files.stat(join(path, DISK_IDENTITY));
       await file.load();
     } catch {

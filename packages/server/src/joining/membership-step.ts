@@ -46,17 +46,14 @@ export function membershipStep(
   }
   // This node has run before but lost its log. Give up its id, or it could vote twice.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
-  // This replica returned while its replacement was joining, so remove the stranded replacement.
+  // This server's old replica is back while its replacement is joining. Cancel that join.
   if (entry.state === 'leaving' && former?.state === 'joining') {
     return { kind: 'request', add: [], remove: [former.nodeId] };
   }
   return { kind: 'run', isVoter: entry.state !== 'joining' };
 }
 
-/**
- * True while this voter is being replaced by one in a zone that had none. Unlike other replaced
- * servers, its server may still host index groups afterwards.
- */
+/** True while this node is handing its Raft vote to a node in a zone that has no voter yet. */
 export function isDisplaced(members: readonly MetadataNodeEntry[], self: MetadataPeer): boolean {
   const nodes = members.filter((node) => !isIndexHost(node));
   return (

@@ -7,9 +7,9 @@ import type { ServerContext } from '../server-context';
 import { readReplicaOwner } from './replica-directory';
 
 /**
- * Guards against two competing disaster recoveries. If this replica was recovered while the other
- * servers were stopped, its epoch may not exceed that of their earlier recovery. It is still the
- * operator's latest choice, so the server keeps it and stays unready until the operator decides.
+ * Refuses to discard a replica from the most recent of two independent disaster recoveries. The
+ * other servers' earlier recovery can have an equal or higher epoch, and would then replace it.
+ * Instead, this server stays unready until the operator chooses between the two.
  *
  * @param others a client of the quorum that would replace the replica
  * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query

@@ -95,7 +95,7 @@ export function hasSupersededReplica(
 
 /** Moves a directory's files into a quarantine folder. Returns that folder, or null if empty. */
 export function quarantine(files: FileSystem, directory: string, nowMs: number): string | null {
-  // Move the Raft log first, so that a crash cannot leave it in place without `values`.
+  // Move the Raft log first, so that a crash cannot leave it behind without its data files.
   const names = contentsOf(files, directory).sort(
     (a, b) => Number(b === 'log') - Number(a === 'log'),
   );
@@ -109,7 +109,7 @@ export function quarantine(files: FileSystem, directory: string, nowMs: number):
   return folder;
 }
 
-/** The folder of an interrupted quarantine, if any: it has the log, but none of `names`. */
+/** Finds a quarantine folder whose filling was interrupted: the log is there, `names` are not. */
 function interruptedFolder(
   files: FileSystem,
   directory: string,

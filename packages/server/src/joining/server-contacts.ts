@@ -42,7 +42,7 @@ export class ServerContacts {
   constructor(context: ServerContext, tls: TlsMaterial) {
     this.#context = context;
     this.#tls = tls;
-    // Probe as soon as Raft fails to connect: a wiped server is back before it is marked down.
+    // Probe any peer that Raft cannot reach: a wiped server may restart before it is marked down.
     context.nodes.local.onUnreachable = (address) => {
       this.#unreachable.set(formatAddress(address), address);
       // Drop the cached identity: another process may be listening there now.
@@ -58,7 +58,7 @@ export class ServerContacts {
   async requireNoClone(): Promise<void> {
     const { config, state } = this.#context;
     const { name, address, membership } = state.current;
-    // Skip this just after bootstrap: its handshakes have confirmed our id, and peers are waiting.
+    // Skip the check right after bootstrap, whose handshakes already confirmed this server's id.
     if (membership === 'founding' && address === null) return;
     const addresses = [
       ...(address === null ? [] : [address]),
@@ -118,8 +118,8 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // A wiped peer waits only briefly for our handshake before it serves as a new cluster. Under
-      // load, opening the certificate issuer takes longer than that, so do it in advance.
+      // Open the certificate issuer before probing, as it is slow under load. A wiped peer that
+      // does not get our handshake quickly starts serving as a new cluster.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
@@ -164,8 +164,8 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `join` may name an alias, so a peer has moved only if its recorded address is silent. Probe
-      // twice, because a move restarts our roles and one response may get lost.
+      // `--join` may name an alias, so accept a new address only if the recorded one does not
+      // respond. Probe twice: a response may get lost, and an address change restarts our roles.
       const recorded = known.length > 0 ? known : others;
       if ((await this.#isAnyResponding(recorded)) || (await this.#isAnyResponding(recorded)))
         continue;
@@ -235,7 +235,7 @@ export class ServerContacts {
   async #handshakeLocally(other: Handshake | null): Promise<Handshake | null> {
     const { state, nodes } = this.#context;
     const handle = nodes.local.metadata.get(state.current.metadataId);
-    // The call rejects while the metadata worker is being replaced.
+    // Ignore a failed call, which is expected while the metadata worker restarts.
     const response = handle?.(this.#requestWith(other), identityOf(state, 'admin'));
     return decodeHandshake(await response?.catch(() => undefined));
   }

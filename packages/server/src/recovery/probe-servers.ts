@@ -80,7 +80,7 @@ export async function probeServers(
   };
 }
 
-/** Identifies this cluster's node at a port; null if none responds. A frozen one may resume. */
+/** Identifies our cluster's node at `port + offset`: null if none, `frozen` if it hangs. */
 async function identityAt(
   { host, port }: HostPort,
   offset: number,

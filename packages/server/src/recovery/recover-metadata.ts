@@ -40,7 +40,7 @@ export interface RecoveryPlan {
   readonly asked: readonly string[];
   /** The Raft groups that are copied from other servers' directories. */
   readonly copied: readonly Pick<GroupEnd, 'group' | 'directory'>[];
-  /** The Raft groups for which another replica has a longer log than the one that survives. */
+  /** The Raft groups in which a discarded replica has a longer log than the replica to keep. */
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The Raft groups whose surviving replica has lost entries, is corrupt, or has diverged. */
   readonly damagedGroups: readonly string[];

@@ -97,8 +97,8 @@ export function nextRecovery(
 }
 
 /**
- * Makes the server the only voter. `isRecovering` blocks startup from the first write to the last,
- * so an interrupted command must be rerun. Returns the next steps, for the operator.
+ * Makes the server the only metadata voter, and returns the operator's next steps. If interrupted,
+ * it leaves `isRecovering` set, so the server refuses to start until the command is rerun.
  */
 export async function beginRecovery(survivor: Survivor, recovery: Recovery): Promise<string[]> {
   const { host, config, state } = survivor;
@@ -110,7 +110,8 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   const { clusterId } = cluster;
   const { epoch: recoveryEpoch, recoveredMs } = recovery;
   writeReplicaOwner(host.files, config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
-  // Record the new Raft position on every disk, so that no role follows a lost node that returns.
+  // Record the new Raft position on every disk, so that this server's roles reject a metadata node
+  // that comes back with the log from before the recovery.
   for (const file of historyFiles(survivor)) await file.flush(history);
   writeState(host.files, config.data, {
     ...state,
@@ -129,7 +130,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   ];
 }
 
-/** The server's metadata node at its last recorded address, as the command may run elsewhere. */
+/** Returns this server's metadata node, preferring its recorded address to the configured one. */
 export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
   const { host, port } = state.address ?? config;
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };

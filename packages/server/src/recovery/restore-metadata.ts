@@ -37,7 +37,7 @@ export interface RestoringServer {
   readonly name: string;
   readonly zone: string;
   readonly disks: readonly string[];
-  /** True when the restore would quarantine a replica, which is probably newer than the backup. */
+  /** True if the server has a metadata replica, probably newer, that the restore quarantines. */
   readonly hasReplica: boolean;
   /** The servers that were probed and have no responsive metadata node, as HOST:PORT. */
   readonly asked: readonly string[];
@@ -94,7 +94,7 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // If `server.json` names no cluster, ignore it and take the server's identity from its disks.
+  // A `server.json` without a cluster is not authoritative: prefer the name and zone on the disks.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;

@@ -10,7 +10,6 @@ export const WAITING_MAX = Math.min(
   descriptorBudget('workerQueue', systemProcess.descriptorLimit()),
 );
 
-/** An accepted connection that is not yet handed to a worker. Its socket is paused. */
 export interface Connection {
   readonly socket: Socket;
   /** The index of the role's listening port that accepted the connection. */
@@ -91,7 +90,7 @@ export class ConnectionQueue {
     this.#addresses.delete(id);
   }
 
-  /** Removes the connections that the worker has not been offered. */
+  /** Removes and returns the queued connections that have not been sent to the worker yet. */
   takeBack(): Connection[] {
     const taken = [...this.#waiting.values()].flat();
     this.#waiting.clear();

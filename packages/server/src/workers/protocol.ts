@@ -71,13 +71,13 @@ export interface Handover {
 }
 
 /**
- * Calls `pass` whenever this process sees a later Raft log position. Without `isEachStep`, calls it
- * only when that position follows a new disaster recovery.
+ * Calls `pass` when this process learns of a new disaster recovery. With `isEachStep`, also calls
+ * it whenever the known root Raft log position advances.
  */
 export function followHistory(seen: LocalNodes['seen'], isEachStep: boolean, pass: () => void) {
   let epoch = seen.recoveryEpoch;
   return seen.listen(() => {
-    // Defer `pass`, so that it sees `markIndex`, which is updated just after this listener runs.
+    // Defer `pass`, because `seen.markIndex` is updated only after this listener has run.
     if (isEachStep || seen.recoveryEpoch !== epoch) queueMicrotask(pass);
     epoch = seen.recoveryEpoch;
   });

@@ -61,7 +61,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   const sources = node.sourcesOf(false);
   const settings = parseGatewayConfig(sources, context);
   const count = splitOf(context).gateway;
-  // Compute the default memory for request bodies per worker, because its cap is per process.
+  // The default body memory is capped per process, so compute it from one worker's share of RAM.
   const defaultShareMin = defaultBodyMemoryBytes(
     context.process.usableMachine().memoryBytes / count,
   );

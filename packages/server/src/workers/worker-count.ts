@@ -1,6 +1,5 @@
 import type { Machine } from '@azimuth/common';
 
-/** The upper limit of the `workers` setting. */
 export const WORKERS_MAX = 256;
 
 const MIB = 1024 * 1024;
@@ -20,8 +19,8 @@ export function defaultWorkerCount({ cores, memoryBytes }: Machine): number {
 }
 
 /**
- * The worker count for each of several servers on one machine. They use workers wherever a single
- * server would, so that a development cluster runs as production does. Pure.
+ * Divides a machine's workers among the servers of a development cluster. If a production server
+ * would use workers on this machine, each server gets at least two. Pure.
  */
 export function sharedWorkerCount(machine: Machine, serverCount: number): number {
   const count = defaultWorkerCount(machine);

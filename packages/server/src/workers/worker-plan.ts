@@ -6,9 +6,9 @@ const MIB = 1024 * 1024;
 const DISK_WORKERS_SHARE = 1 / 3;
 
 export interface SharedLimit {
-  /** The smallest share of the limit per worker. A low limit therefore means fewer workers. */
+  /** Each worker's minimum part of the limit. Fewer workers start if the limit is too low. */
   readonly shareMin: number;
-  /** If the operator has not set the limit, it is raised to give each worker this much. */
+  /** The least share per worker when the limit is not configured. The default grows to fit. */
   readonly defaultShareMin?: number;
 }
 
@@ -60,7 +60,7 @@ export function divideLimits<Name extends string>(
   return { count, shares: Object.fromEntries(shares) };
 }
 
-/** One worker's disk settings, from the main process's scan, which alone sees all disks. */
+/** Selects one worker's disk settings from the main process's survey of all disks. */
 export function diskSettingsOfWorker(
   { diskPaths, diskSharers, usedDiskPaths }: SurveyedDisks,
   { index, count, isReopened }: { index: number; count: number; isReopened: boolean },

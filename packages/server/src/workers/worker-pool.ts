@@ -147,7 +147,7 @@ export class WorkerPool implements NodeEndpoints {
     return {
       listen: (nth, address) => getOrAdd(this.#ports, nth, () => this.#listen(nth, address)).port,
       unlisten: (nth) => {
-        // Keep the shared port open until shutdown: a worker that fails to start also unlistens.
+        // A worker that fails to start calls this too, so close the shared port only at shutdown.
         if (this.#isClosing) this.#ports.get(nth)?.server.close();
       },
       noteHistory(history, markIndex) {

@@ -25,7 +25,7 @@ export interface WorkerOptions {
   readonly calls: Omit<MainCalls, 'accept' | 'noteClosed'>;
   /** Called when the worker process has exited or is stalled. */
   readonly onUnavailable: () => void;
-  /** Called when a replacement fails to start, with the number of consecutive failures. */
+  /** Called when restarting the worker process fails, with the count of consecutive failures. */
   readonly onFailedStart: (error: unknown, failures: number) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -64,7 +64,7 @@ export class Worker implements Channel<WorkerCalls> {
       ? this.#process.call(name, ...args)
       : Promise.reject(new StoreError('UNAVAILABLE', { worker: this.name, sent: false }));
 
-  /** Sends a one-way call, even to a worker that is starting, whose spec may be stale by now. */
+  /** Sends a one-way call. Unlike `call`, it also reaches a worker that is still starting. */
   readonly tell: Channel<WorkerCalls>['tell'] = (name, ...args) =>
     this.#process?.tell(name, ...args);
 
@@ -178,7 +178,7 @@ export class Worker implements Channel<WorkerCalls> {
         this.isRunning && this.health?.whyNotReady === null
           ? untilBeatMs(clock)
           : POLL_UNTIL_READY_MS;
-      // Polls align to a shared timer tick, so pauses fall just short of a period. Round them up.
+      // Aligning to the shared timer tick shortens a pause slightly, so round up the time counted.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();

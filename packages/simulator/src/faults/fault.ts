@@ -6,7 +6,6 @@ import type { Deployment, Server } from '../deployment';
 import type { Effect } from '../disruptions';
 import { WriteTrigger } from '../workload/write-trigger';
 
-/** Ends a fault. */
 export type Heal = () => void;
 
 /** A fault that affects some servers of one region for a while. */

@@ -21,7 +21,7 @@ const CLOCK_STEPS_MS = [
   [900_000, 4_000 * DAY_MS],
 ] as const;
 
-/** A fault of one volume on each victim: the one with the metadata, or a disk. */
+/** Defines a fault that hits one random volume, metadata or storage, of each affected server. */
 function diskFault(
   name: string,
   weight: number,
@@ -191,7 +191,7 @@ const FAULTS: readonly SimulatedFault[] = [
   },
 ];
 
-/** Flips bits. The damage counts for the rest of the run, because a scrub takes days to find it. */
+/** Flips bits in files. The servers count as damaged until the run ends, as a scrub takes days. */
 const CORRUPTION: Action<SimulatedDeployment> = {
   name: 'corruption',
   weight: 2,

@@ -39,10 +39,7 @@ const FAULTS: readonly Fault<Deployment>[] = [
   },
 ];
 
-/**
- * Fails some servers repeatedly. Once their recovery time is over, fails another zone, while flap
- * damping may still keep the first servers out of service. This outlasts most schedules.
- */
+/** Fails some servers repeatedly, and then another zone while flap damping may keep them out. */
 const FLAPPING: Action = {
   name: 'flapping',
   weight: 1,
@@ -73,7 +70,7 @@ const FLAPPING: Action = {
   },
 };
 
-/** The faults that signals cause, which real processes can suffer too. */
+/** Faults injected through process signals, so they also work on real, unsimulated servers. */
 export const PROCESS_FAULTS: Participant = {
   actions: [...FAULTS.map(actionOf), FLAPPING],
   meanGapMs: 6_000,

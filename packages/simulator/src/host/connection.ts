@@ -20,7 +20,7 @@ export interface ConnectionHandler<Message> {
   /** The peer's kernel has accepted the connection. Only the client's end gets this. */
   onOpen?(): void;
   onMessage(message: Message): void;
-  /** Called when a fault may start to delay or drop packets. Until then, pings can be skipped. */
+  /** Called when a network fault may begin. Until then, the handler needs no keepalive pings. */
   onImpaired?(): void;
   /** The final event; `error` is null for a clean close. Not called on the end that closes. */
   onClose(error: NodeJS.ErrnoException | null): void;
@@ -156,7 +156,7 @@ export class Connection<Message> {
     this.#release();
     this.#unsent = null;
     this.reportImpairment();
-    // The peer retransmits what was in flight, and so learns of the reboot.
+    // Simulate the peer's retransmission of in-flight data, by which it learns of the reboot.
     if (this.#inbox.length > 0 && this.#peer !== null) this.#peer.#transmit({ kind: 'probe' });
   }
 

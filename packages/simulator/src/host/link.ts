@@ -37,7 +37,6 @@ export class Link {
     return !this.isUp || this.latencies.size > 1;
   }
 
-  /** Draws the latency of one packet. */
   nextDelayMs(): number {
     let sumMs = 0;
     for (const { delayMs, jitterMs } of this.latencies) {

@@ -80,7 +80,7 @@ export class TcpStack {
       host,
       accept(route) {
         const connection = new Connection<Message>(process, route, connections);
-        // Without a descriptor, libuv accepts a connection with a spare one, and closes it.
+        // Like libuv, accept and immediately close connections while out of file descriptors.
         connection.accept(() =>
           isListening() && !process.isOutOfDescriptors ? onConnection(connection) : null,
         );

@@ -28,8 +28,8 @@ export function promisedByMs(
 }
 
 /**
- * True when one attempt alone has exceeded the allowed outage. A partial failure, such as a cut
- * link, may make a healthy gateway useless, so then only retries through other gateways count.
+ * True when one request took longer than the allowed outage. Always false during a partial failure
+ * such as a cut link, where the client is expected to retry through another gateway.
  */
 export function isLate(
   disruptions: Disruptions,

@@ -108,7 +108,7 @@ export class BucketModel {
     }
   }
 
-  /** Records a listing as one query of each key below its prefix, listed or not. */
+  /** Records a listing as a read of every known key under its prefix, even those that it omits. */
   observe(listing: Listing): void {
     const { prefix, hasVersions, splitKeys, entries } = listing;
     const { run } = this.home.model;

@@ -19,7 +19,7 @@ export function sizeOf(content: Content): number {
   return Number(content.split('-')[1]);
 }
 
-/** Names a copy: the same bytes, but another write. */
+/** Returns the content id for a copy: it generates the same bytes, but identifies a new write. */
 export function copyOf(content: Content, serial: number): Content {
   return [...content.split('-', 2), serial].join('-');
 }

@@ -19,7 +19,7 @@ export function findDivergence(
   const hasRolledBack = source.home.model.regions.some((each) => each.rolledBackAtMs > -Infinity);
   for (const key of source.liveKeys) {
     if (key.isRetired || key.mayBeUnreadable) continue;
-    // After a rollback, a region does not get back the versions that it had replicated and lost.
+    // A rolled-back region does not get its own lost versions back, so do not expect them there.
     const isOwed = ({ versionId }: ListedVersion): boolean =>
       !hasRolledBack || (key.role !== 'shared' && key.isPredictable) || key.known.has(versionId);
     const expected = (here.get(key.name) ?? []).filter(isOwed).map(describe);

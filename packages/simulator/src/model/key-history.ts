@@ -21,7 +21,7 @@ export interface Operation {
 /** Bounds the time and memory of one linearizability check. */
 const CONFIGURATIONS_MAX = 100_000;
 
-/** All operations on one key. Its size depends on the mutations, and not on repeated queries. */
+/** The history of operations on one key. Repeated identical queries are merged to keep it small. */
 export class KeyHistory {
   readonly mutations = new Set<Operation>();
   readonly #isVersioned: boolean;
@@ -47,7 +47,7 @@ export class KeyHistory {
     this.#repetitions.clear();
   }
 
-  /** Records a query. Of equal ones between two mutations, the first and the last are kept. */
+  /** Records a read. Of identical reads between two mutations, keeps only the first and last. */
   observe(input: Query, output: KeyOutput, { fromMs, toMs }: Period): void {
     const operation = { input, output, fromMs, toMs };
     const text = JSON.stringify([input, output]);

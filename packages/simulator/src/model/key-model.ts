@@ -62,7 +62,7 @@ export class KeyModel {
   /** Records that a mutation is sent now. Returns the function that records its outcome. */
   begin(input: KeyInput): (outcome: Outcome) => void {
     const { model } = this.bucket.home;
-    // Removing a delete marker makes lifecycle expire the key again, but the model allows it once.
+    // The model expires a key only once, but removing a delete marker lets it expire again.
     if (this.#mayExpire && input.kind === 'delete-version' && this.known.get(input.id)?.isMarker)
       this.isPredictable = false;
     const operation = this.history.begin(input, model.now());
@@ -78,7 +78,6 @@ export class KeyModel {
     };
   }
 
-  /** Records the result of a query. */
   observe(query: Query, versions: readonly Observation[], period: Period): void {
     // Both regions write a shared key, and replicas arrive at any time. Check only local versions.
     if (this.role === 'shared' && !this.known.has(query.id ?? '')) return;
@@ -110,7 +109,7 @@ export class KeyModel {
     const later = history.mutationsIn({ ...to, toMs: Infinity });
     if (later.length === 0) return;
     if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
-    // Extend `to` over the writes in flight: a version's timestamp may precede its visibility.
+    // A write in flight at `to` may be dated before it, so the rewind may restore that write too.
     const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
     const isCertain =
       isComplete &&

@@ -120,7 +120,7 @@ function describeLock({ retention, hasLegalHold }: Lock): string {
 
 function step(state: State, call: KeyCall, output: KeyOutput | null): Next {
   const next = apply(state, call, output);
-  // An indeterminate operation may also never happen, so the search need not try it as a no-op.
+  // Prune a no-op with an unknown outcome: the checker already tries omitting such an operation.
   return output === null && next === state ? undefined : next;
 }
 
@@ -223,7 +223,10 @@ function expire(state: State, { serial, latestWallMs }: KeyCall): State {
   return { ...state, versions: state.versions.slice(0, -1) };
 }
 
-/** Reverts to a snapshot. A restore replaces all versions; a rewind adds an unlocked one (V-30). */
+/**
+ * Reverts to a snapshot. A restore replaces all versions. A rewind writes the snapshot's current
+ * version again, without its Object Lock (V-30).
+ */
 function revert(state: State, input: Extract<KeyInput, { label: number }>, serial: number): Next {
   const snapshot = state.snapshots.find(({ label }) => label === input.label);
   if (snapshot === undefined) return undefined;

@@ -13,7 +13,7 @@ export type RegionMode = 'active' | 'passive' | 'unknown';
 export interface Rollback {
   /** Everything that was acknowledged before this time must survive. */
   readonly fromMs: number;
-  /** Nothing that was sent after this time may survive. Default: now. */
+  /** The rollback must undo every write that was sent after this time. Default: now. */
   readonly toMs?: number;
   /** True when shards of the restored objects may be garbage collected, so reads may fail. */
   readonly mayLackShards?: boolean;
@@ -142,7 +142,7 @@ export class Model {
     }
   }
 
-  /** Declares a restore or a forced recovery. All the region's servers must be stopped. */
+  /** Tells the model of a restore or forced recovery. The region's servers must all be stopped. */
   rollBack(region: Region, { fromMs, toMs = this.now(), mayLackShards = false }: Rollback): void {
     this.check();
     const home = this.of(region);
@@ -156,7 +156,7 @@ export class Model {
     home.rolledBackAtMs = this.now();
   }
 
-  /** Declares a rewind to a time of the run. Returns the function that declares how it ended. */
+  /** Tells the model that a bucket rewind to `toMs` begins. Returns a callback for its outcome. */
   beginRewind(
     bucket: BucketModel,
     toMs: number,
@@ -178,7 +178,7 @@ export class Model {
         key.rewind(to, during, outcome === 'done');
         key.isPredictable &&= hasTrueDates;
       }
-      // A rewind also changes replicated versions, and those writes replicate back to the mirror.
+      // A rewind also changes the keys that came from the other region, and that replicates back.
       for (const key of mirror?.keys.values() ?? []) key.isPredictable = false;
     };
   }

@@ -2,9 +2,8 @@
 
 /** A command that `status` has printed. */
 export interface Advice {
-  /** The command's arguments, without `azimuth`. */
   readonly args: readonly string[];
-  /** The output line that contains the command. */
+  /** The line of `azimuth status` output that advises this command. */
   readonly line: string;
 }
 

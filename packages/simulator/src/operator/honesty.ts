@@ -27,7 +27,7 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
   // Skip a single-server cluster, which stays healthy when it is isolated.
   if (level !== 'healthy' || status.storage.length === 1) return status;
   for (const { cause, effect, servers, fromMs } of run.disruptions.during(region)) {
-    // A server that has never joined is no part of the cluster.
+    // Ignore servers that never joined: the cluster cannot know that they are down.
     const down = servers.find(({ name }) => status.storage.some(({ nodeId }) => nodeId === name));
     if (effect === 'down' && down !== undefined && fromMs < queriedMs - DETECTION_MS)
       run.violate('honesty', 'a healthy cluster has no server down', `${down.name}: ${cause}`);
@@ -36,8 +36,8 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
 }
 
 /**
- * Checks that requests succeed between two healthy statuses. Faults may last all the while, but
- * none may have begun or ended recently.
+ * Checks that requests succeed if the cluster reports itself healthy before and after them. Skips
+ * the check if a fault began or ended recently.
  */
 export async function checkService(admin: RegionAdmin): Promise<void> {
   const { run, region, nowMs: startMs } = admin;
@@ -79,7 +79,7 @@ async function unprotectedBlobs(admin: RegionAdmin): Promise<ReadonlyMap<string,
     const shards = census.get(blobId) ?? [];
     const countOutside = (zone: string | null): number =>
       new Set(shards.flatMap((each) => (each.server.zone === zone ? [] : each.shardIndex))).size;
-    // `status` does not show the versions whose loss was accepted.
+    // After the operator has accepted data loss, a healthy cluster may have unreadable blobs.
     if (hasLostData && countOutside(null) < k) continue;
     const zones = claimsZone && onlyZone === null ? status.zones : [];
     if (countOutside(null) >= k + m && zones.every(({ zone }) => countOutside(zone) >= k)) continue;

@@ -62,7 +62,7 @@ export const operator: Participant = {
     await untilHealthy(admin);
     await untilReady(admin, admin.region.servers);
     await untilSpread(admin);
-    // Corruption is silent until a scrub finds it, and no run lasts that long.
+    // Verify all shards explicitly: a run is too short for the scrubber to find the corruption.
     if (admin.mayBeCorrupt)
       await admin.eventually('all corrupt shards are repaired', () => isRepaired(admin));
     await checkProtection(admin);

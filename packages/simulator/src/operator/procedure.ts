@@ -1,4 +1,3 @@
-/** The building blocks of operator actions. */
 import type { OperationName } from '@azimuth/admin';
 import type { Random } from '@azimuth/common';
 
@@ -11,7 +10,6 @@ import { MINUTE_MS, RegionAdmin } from './region-admin';
 
 const QUEUE_MS = 20_000;
 
-/** An action of the operator in one region. */
 interface Task extends Omit<Action, 'run'> {
   readonly operations?: readonly OperationName[];
   run(admin: RegionAdmin, random: Random): Promise<unknown>;
@@ -41,9 +39,8 @@ export function procedure(declared: Task): Action {
 }
 
 /**
- * Runs `work` while no fault affects the region, once it is healthy. That may be after the end of
- * the schedule. Does nothing when the fault budget does not allow this disruption, or when the
- * faults under way do not end soon.
+ * Waits until the region is healthy and free of injected faults, then runs `work`. Skips `work` if
+ * the fault budget does not allow `effect` on `servers`, or if the wait exceeds two minutes.
  */
 export async function whenHealthy(
   admin: RegionAdmin,

@@ -53,7 +53,7 @@ async function backUp(admin: RegionAdmin, random: Random): Promise<void> {
   admin.run.cover(holder === null ? 'backup on the disks' : 'backup in a directory');
 }
 
-/** Checks that no PUT succeeded within a period for which a backup was reused as unchanged. */
+/** Checks that no PUT succeeded in a period for which `backup create` reported no changes. */
 function checkUnchanged({ run, region }: RegionAdmin, { fromMs, toMs }: Period): void {
   run.cover('backup reused');
   for (const key of run.shared(Model).of(region).keys) {
@@ -139,7 +139,8 @@ const RECOVER = procedure({
       const groups = (await admin.query('GetStatus', {}))?.raftGroups;
       const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
       if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
-      // Kill the survivor first, so that the recovery loses changes that the others acknowledge.
+      // Stop the server to recover from first, so that it lags and the recovery really loses
+      // writes.
       const end = run.disruptions.begin('lagging survivor', 'impaired', [survivor]);
       await survivor.kill();
       await admin.pause(pick(random, [0, 2_000, 20_000]));
@@ -201,7 +202,6 @@ const ROLL_BACK = procedure({
     let rollBack = (): void => undefined;
     await whileStopped(admin, 'snapshot', [server], () => (rollBack = server.snapshot(paths)));
     await admin.pause(random.below(MINUTE_MS));
-    // The documented procedure restores a server only while the others run.
     await whenHealthy(admin, ['damaged', [server]], async () => {
       const end = run.disruptions.begin('rollback', 'damaged', [server]);
       await whileStopped(admin, `roll back ${paths.join(', ')}`, [server], rollBack);

@@ -70,7 +70,7 @@ async function switchRegions(verb: string, from: RegionAdmin, to: RegionAdmin): 
   if (point !== undefined) await checkRecoveryPoint(run, from.region, to.region, point.completeMs);
 }
 
-/** Checks the recovery points that a failover would report if the other region were lost now. */
+/** Checks that a region has all replicas up to the time that it reports as fully replicated. */
 const CHECK_RECOVERY_POINT = task({
   name: 'check-recovery-point',
   weight: 8,

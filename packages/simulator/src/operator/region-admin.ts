@@ -17,7 +17,7 @@ export const MINUTE_MS = 60_000;
 export const LIVENESS_MS = 20 * MINUTE_MS;
 /** The liveness deadline of a short run. Exceeds the 5 minutes until a backup is retried. */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
-/** Extra time for a disk drain after a clock step, as it awaits future-dated uncommitted writes. */
+/** Extra time for a disk drain after a clock step: it waits for blobs dated in the future. */
 const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
@@ -39,7 +39,6 @@ export class RegionAdmin {
   /** The fenced disks and removed servers for which a new one has been added. */
   readonly replaced = new Set<string>();
   readonly removedServers: Server[] = [];
-  /** The error of the last call or command that failed. */
   lastError = '';
   readonly #random = seededRandom(0);
 
@@ -90,7 +89,7 @@ export class RegionAdmin {
     try {
       return await client.call(name, input, { signal: timeout.signal });
     } catch (error) {
-      // A wrong input is a bug of the action, which would otherwise never test anything.
+      // Rethrow input validation errors: they are simulator bugs that would silently skip a test.
       if (!(error instanceof StoreError) || error.message.includes('wrong input')) throw error;
       this.lastError = `${name}: ${error.message}`;
       if (error.code === 'INTERNAL')

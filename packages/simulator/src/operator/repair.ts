@@ -44,7 +44,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
   if (status === undefined) return false;
   const removed = admin.removedServers.map(({ name }) => name);
   const verdict = admin.lastError;
-  // Running the CLI costs a process, so do it only when it may print advice to follow.
+  // Spawning `azimuth status` is expensive, so do it only when it may print advice to act on.
   const isDue = ({ line }: Advice) =>
     status.slots.moving === 0 || !line.includes('wait for the rebuild');
   if (
@@ -64,7 +64,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
 async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
   const { run } = admin;
   const command = nounAndVerb(args);
-  // Accept the clocks only once faults have ended, or a new clock step could get accepted too.
+  // Run `clock accept` only after all faults have ended, or it might accept an injected clock jump.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
   const target = line.endsWith('in that region') ? admin.peer : admin;
   // Drop `--wait`: the operator polls `status` instead, which may have more advice meanwhile.
@@ -75,7 +75,6 @@ async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice
   if (command === 'node replace') addSuccessor(admin, args[2] ?? '');
 }
 
-/** The last two words of a command's name, such as `clock accept` or `disk replace`. */
 function nounAndVerb(args: readonly string[]): string {
   const isNested = args[0] === 'cluster' || args[1] === 'loss';
   return (isNested ? args.slice(1, 3) : args.slice(0, 2)).join(' ');
@@ -102,7 +101,7 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {
         server.removeDisk(path);
-        // A server that stopped right after startup still expects the disk, so declare it lost.
+        // The server may have stopped before it noted the drain, and would then require the disk.
         await admin.command(server, 'server', 'declare-lost', path);
       });
     }

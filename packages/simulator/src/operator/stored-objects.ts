@@ -1,4 +1,4 @@
-/** The operator's own objects, and the blobs that objects refer to. */
+/** Helpers for the simulated operator: canary objects, and looking up the blobs of objects. */
 import type { BlobExplanation } from '@azimuth/admin';
 import { StoreError } from '@azimuth/common';
 import { listBucket, parseBucketNames } from '@azimuth/s3-protocol';

@@ -1,4 +1,4 @@
-/** Actions that need a tenant's cooperation. The operator plays the tenant in its own bucket. */
+/** Simulated operator actions that also need S3 requests, sent to the operator's own buckets. */
 import { hash } from 'node:crypto';
 
 import { textOf } from '@azimuth/s3-protocol';

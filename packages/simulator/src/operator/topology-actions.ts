@@ -53,7 +53,7 @@ const DRAIN_SERVER = procedure({
   operations: ['ChangeTopology', 'ChangeMetadataNodes', 'RemoveFromTopology'],
   async run(admin, random) {
     const { servers } = admin.region;
-    // The first server of each zone stays: replication targets name it.
+    // Never drain the first server of a zone, because replication targets use its address.
     const spare = servers.filter((each) => each !== servers.find(({ zone }) => zone === each.zone));
     if (spare.length === 0) return;
     const server = pick(random, spare);

@@ -14,7 +14,6 @@ const SMALL_ARENAS = {
   repairArenaBytes: 16 * MIB,
 };
 
-/** The regions of a topology and their clients, on simulated machines. */
 export interface SimulatedDeployment extends Deployment {
   readonly world: World;
 }

@@ -19,7 +19,7 @@ export interface ServerSpec {
 const RESTART_DELAY_MS = 2_000;
 /** The shutdown timeout, the same as a real server's. */
 const STOP_TIMEOUT_MS = 60_000;
-/** The variables through which a shell on the machine knows the settings of its server. */
+/** The environment variables of a shell on the simulated machine, and the setting in each. */
 const VARIABLES = {
   AZIMUTH_NAME: 'name',
   AZIMUTH_ZONE: 'zone',
@@ -43,7 +43,6 @@ export class SimulatedServer implements Server {
   readonly machine: Machine;
   settings: Settings;
   isStarted = false;
-  /** The running server process, or null. */
   process: SimulatedProcess | null = null;
   #service: Awaited<ReturnType<typeof runServer>> | null = null;
   #mountedDiskCount = 0;

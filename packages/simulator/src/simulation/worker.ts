@@ -23,7 +23,7 @@ const V8_FLAGS = [
   '--max-semi-space-size=32',
   // Keep bytecode, because each seed runs the server startup code again.
   '--no-flush-bytecode',
-  // Simulated disks and bodies are buffers, which would cause a full collection every two seconds.
+  // Without these flags, the buffers of simulated disks and bodies cause a full GC every 2 s.
   ...(parseInt(process.versions.node) === 26
     ? ['--initial-old-space-size=1500', '--external-memory-accounted-in-global-limit']
     : []),

@@ -40,7 +40,7 @@ const WORKER_CRASH = actionOf({
     for (const server of victims.filter((each) => each instanceof ProcessServer)) {
       const { pid } = server;
       const workers = processesOfGroup(pid).filter((each) => each !== pid);
-      // Spare a server that is starting: it would exit if it lost a worker then.
+      // Skip a server that is still starting, because losing a worker would abort its startup.
       if (!(await server.isReady())) continue;
       if (workers.length > 0) signal(pick(random, workers), 'SIGKILL');
     }

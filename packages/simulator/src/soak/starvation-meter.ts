@@ -10,11 +10,10 @@ export class StarvationMeter {
   #totalMs = 0;
 
   /**
-   * Adds the time since the last sample that the most starved process has waited for a core. After
-   * a stall of the sampling process, it adds all of that time.
+   * Adds the longest CPU wait of any process since the last sample, and returns the total. If the
+   * sampling process itself has stalled, it adds the whole interval.
    *
    * @param delaysMs by process id, how long the process has waited in a run queue since its start
-   * @returns the total
    */
   sample(atMs: number, delaysMs: ReadonlyMap<number, number>): number {
     const last = this.#last ?? { atMs, delaysMs };

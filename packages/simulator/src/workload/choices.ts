@@ -13,7 +13,7 @@ const BOUNDARIES_KIB = [8, 8, 8, 64, 128, 128, 256, 512, 768, 1_024];
 const BOUNDARY_OFFSETS = [-33, -32, -17, -16, -15, -1, 0, 0, 1];
 const HOT_KEYS = 3;
 
-/** Chooses one of these buckets, rarely in a passive region. Default: of all buckets. */
+/** Picks a random bucket from `names` (default: all). Passive regions are picked less often. */
 export function chooseBucket(
   client: Client,
   names?: readonly BucketName[],

@@ -19,7 +19,7 @@ export function emptyBucket(run: Run, bucket: BucketModel): Promise<boolean> {
   return purge(new Client(run, seededRandom(0), 'probing'), bucket, '');
 }
 
-/** Purges random keys of a bucket that has too many, so that some keys grow very old. */
+/** Purges keys when a bucket has too many. It picks at random, so that some keys live long. */
 export async function trimBucket(client: Client, bucket: BucketModel): Promise<void> {
   const { liveKeys, mirror } = bucket;
   for (let count = 0; count < TRIMMED_KEYS_MAX; count += 1) {

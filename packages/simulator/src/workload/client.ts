@@ -61,7 +61,6 @@ export class Client {
   readonly run: Run;
   readonly random: Random;
   readonly model: Model;
-  /** Describes the last attempt that failed. */
   lastFailure = '';
   readonly #behavior: Behavior;
   readonly #gateways: Gateways;
@@ -140,7 +139,7 @@ export class Client {
     }
   }
 
-  /** Returns a stopwatch for CPU starvation, which does not count against the servers. */
+  /** Starts measuring time spent waiting for a CPU, which availability deadlines exclude. */
   #starvationFromNow(): () => number {
     const totalMs = (): number => this.run.deployment.starvedMs?.() ?? 0;
     const beforeMs = totalMs();

@@ -13,7 +13,6 @@ import * as task from './tasks';
 interface Session {
   readonly name: string;
   readonly weight: number;
-  /** The tasks that each iteration of the session picks from. */
   readonly tasks: readonly task.Task[];
   /** The buckets that the session may use. Default: all. */
   readonly buckets?: readonly BucketName[];

@@ -62,7 +62,7 @@ export async function setUp(run: Run, random: Random): Promise<void> {
   await run.clock.sleep(SETTLE_MS);
 }
 
-/** The earliest age at which lifecycle may expire an `aging/` key, less 1 s of rounding (V-22). */
+/** The age at which lifecycle expires `aging/` keys, minus 1 s for timestamp rounding (V-22). */
 export function agingMs({ topology }: Run): number {
   return (AGING_DAYS * Number(topology.settings['lifecycleDaySeconds'] ?? 86_400) - 1) * 1_000;
 }

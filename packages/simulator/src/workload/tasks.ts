@@ -133,7 +133,7 @@ export const writeForLifecycle: Task = async (client, bucket) => {
   if (key.role === 'expiring') key.allowExpiry(0);
   if (key.role === 'aging') key.allowExpiry(client.run.clock.wallMs() + agingMs(client.run));
   await putObject(client, key, choosePut(client, key));
-  // A retry may have added a second version, and the specification expires only one.
+  // A retried PUT may have created two versions, but the model can predict expiry only for one.
   const puts = [...key.history.mutations].filter(({ input }) => input.kind === 'put');
   if (puts.length > 1 && key.role !== 'cooling') key.isPredictable = false;
   if (client.chance(0.2)) await putLifecycle(client, bucket);

@@ -144,7 +144,7 @@ async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promis
   const { region, rolledBackAtMs } = bucket.mirror.home;
   await asAdmin(client, bucket.home.region, async (admin) => {
     const [target] = await admin.call('ListReplicationTargets', { bucket: bucket.name });
-    // There is no load balancer, so the endpoint goes away with its server.
+    // The replication target is one server's address, so replace it if that server was removed.
     if (!region.servers.some(({ endpoint }) => endpoint === target?.endpoint))
       await setReplicationTarget(client, bucket, region);
     if (rolledBackAtMs > -Infinity) await admin.call('RepairCopies', { bucket: bucket.name });
@@ -160,7 +160,7 @@ async function compareWithMirror(client: Client, bucket: BucketModel): Promise<P
   const [here, there] = [await list(client, bucket), await list(client, bucket.mirror)];
   if (here === null || there === null) return client.lastFailure;
   let problem = findDivergence(bucket, here, there);
-  // The mirror keeps the lock changes that a rollback of the source has undone.
+  // Skip comparing locks if the source was rolled back: the replica still has the undone changes.
   if (bucket.home.rolledBackAtMs > -Infinity) return problem;
   for (const { key: name, versionId, isDeleteMarker } of here) {
     const key = bucket.keys.get(name);
@@ -191,7 +191,7 @@ async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
     const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
     return key === undefined || isDeleteMarker ? [] : [{ key, id }];
   });
-  // Also read the versions of keys that both regions write, as the model ignores their listings.
+  // The model does not check listings of keys that both regions write, so read each known version.
   for (const key of bucket.liveKeys)
     if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
   const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {

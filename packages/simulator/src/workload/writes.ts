@@ -35,7 +35,7 @@ const BYPASS = { 'x-amz-bypass-governance-retention': 'true' };
 /** The errors that a write may get because of its condition, its retention or a quota. */
 export function errorsOf({ bucket }: KeyModel, { ifEtag, lock }: Partial<Put>): Errors {
   return {
-    // Concurrent writes may have reserved the remaining quota. The final checks catch a leak of it.
+    // Always allow quota errors, because concurrent writes may have reserved the remaining quota.
     ...(bucket.name === 'limited' && { QuotaExceeded: 'rejected', SlowDown: 'unknown' }),
     // The retention date may already have passed on the server's clock (O-9).
     ...(lock?.retention && { InvalidArgument: 'rejected' }),
@@ -117,7 +117,7 @@ export function changeVersion(
   change: VersionChange,
 ): Promise<boolean> {
   const caller = change.kind === 'hold' ? {} : chooseCaller(client, key, change.bypass);
-  // A bypass without the permission may be denied even where no lock is in the way.
+  // `clerk` requests a governance bypass without permission, so its denial does not imply a lock.
   const denial = caller.principal === 'clerk' ? 'rejected' : REFUSED;
   const errors: Errors = { AccessDenied: denial, NoSuchVersion: MISSING, NoSuchKey: MISSING };
   const versionId = change.id;

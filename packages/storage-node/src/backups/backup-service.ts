@@ -12,7 +12,6 @@ const SPACE_WAIT_MS = 10_000;
 const READERS: readonly Role[] = ['curator', 'admin'];
 const WRITERS: readonly Role[] = ['curator'];
 
-/** The roles that may call each method for backups. */
 export const BACKUP_CALLERS = {
   GetBackupSpace: READERS,
   ListBackupObjects: READERS,

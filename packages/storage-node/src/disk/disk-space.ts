@@ -66,8 +66,8 @@ export class DiskSpace {
   }
 
   /**
-   * Bytes that compaction may write. It frees space, so it may exceed `capacityBytes` and use most
-   * of `lowSpaceBytes`, whose rest is for deletes and the index.
+   * Bytes that compaction may write. Because compaction frees space, it may exceed `capacityBytes`
+   * and use most of the `lowSpaceBytes` reserve. The rest is kept for deletes and the index.
    */
   get spareBytes(): number {
     return this.#freeInFileSystem() - this.#options.lowSpaceBytes * KEPT_SHARE.byCompaction;

@@ -38,7 +38,6 @@ export class Disk {
     return this.files.readdir(join(this.root, directory));
   }
 
-  /** Creates a directory and its parents, unless it exists. */
   async makeDirectory(path: string): Promise<void> {
     await this.files.mkdir(join(this.root, path), { recursive: true, mode: 0o750 });
   }

@@ -15,8 +15,8 @@ const STEP_BYTES = 1024 * 1024;
 /**
  * Runs a compaction `copy` with `sizeBytes` reserved. `copy` must call `take` before each write.
  *
- * Disks that share a file system could otherwise each begin a copy that none can finish. So when
- * space is short, a placeholder file reserves it first. Unlike half a copy, it can be released.
+ * When space is short, a placeholder file claims the space before the copy starts. Otherwise, disks
+ * that share a file system could fill it with partial copies that none can finish or delete.
  *
  * @throws StoreError DISK_FULL, or ENOSPC, before `copy` begins
  */

@@ -22,7 +22,7 @@ export interface DiskSurvey {
   readonly found: ReadonlyMap<string, DiskIdentity>;
   /** The error of each path that failed or hung. Its content is unknown. */
   readonly unread: ReadonlyMap<string, unknown>;
-  /** For each path, also an empty one: how many of the paths are on its file system. */
+  /** For each disk path, formatted or not: the number of disk paths on the same file system. */
   readonly sharers: ReadonlyMap<string, number>;
 }
 

@@ -10,7 +10,7 @@ export interface DigestQuery {
   readonly shardIndex: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Soft limit on the keys read. The digest then ends at the next millisecond boundary. */
+  /** After this many shards, the digest stops at the next change of blob creation time. */
   readonly limit: number;
 }
 
@@ -26,7 +26,7 @@ export function digestRange({ pgId, fromMs, untilMs }: DigestQuery): Record<'gte
   return { gte: keyAt(fromMs), lt: keyAt(untilMs) };
 }
 
-/** Hashes the placement group keys that `read` returns, until it returns an empty batch. */
+/** Computes a `ShardDigest` from the index keys that `read` returns, up to an empty batch. */
 export async function digestKeys(
   query: DigestQuery,
   read: () => Promise<readonly Buffer[]>,

@@ -33,7 +33,7 @@ export type IndexChange =
   | { readonly kind: 'delete'; readonly location: ShardLocation }
   /** `remove` queues a dead single-shard segment for unlinking; `removed` confirms it durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
-  /** Deletes a corrupt entry by id. Its placement group key is left dangling, which is harmless. */
+  /** Deletes a corrupt entry. Its key in the index by placement group remains, but is harmless. */
   | { readonly kind: 'deleteEntry'; readonly id: ShardId }
   /** The shard was deleted with this sequence, so its older records are dead. */
   | { readonly kind: 'putTombstone'; readonly id: ShardId; readonly sequence: number }
@@ -49,7 +49,7 @@ export interface KnownShard {
 
 /** Reads the whole index as it was at the start of the scan. */
 export interface IndexScan {
-  /** Returns the entries among the next keys; null at the end. @throws StoreError STATE_CORRUPT */
+  /** Scans up to `keys` more index keys; null at the end. @throws StoreError STATE_CORRUPT */
   next(keys: number): Promise<{ locations: ShardLocation[]; keyCount: number } | null>;
 }
 
@@ -198,7 +198,7 @@ export class ShardIndex {
     }
   }
 
-  /** Yields the dead records whose single-shard segments may still exist. */
+  /** Yields the deleted or replaced shards whose dedicated segment files still await removal. */
   async *removals(): AsyncGenerator<ShardLocation> {
     for await (const [key, value] of this.#range(spaceRange(KEY_SPACES.removal))) {
       yield decodeLocation(shardIdOfKey(key), value) ?? throwCorrupt();

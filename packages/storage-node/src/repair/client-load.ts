@@ -1,7 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
 export interface LoadReading {
-  /** Client requests in progress. */
   readonly inFlight: number;
   /** Recent average latency of a read, in ms. */
   readonly readLatencyMs: number;

@@ -39,7 +39,7 @@ export function directly(terms: readonly RebuildTerm[]): RebuildStream[] {
   return terms.map((term) => ({ kind: 'shard', term }));
 }
 
-/** The source shards to ask the node `helper` to sum. Its own shards need no address. Pure. */
+/** Builds the terms of a partial sum request to `helper`. Its own shards get `node: null`. */
 export function termsFor(helper: SumNode, terms: readonly RebuildTerm[]): readonly ShardSumTerm[] {
   return terms.map(({ coefficient, shardIndex, diskId, node }) => ({
     coefficient,

@@ -64,7 +64,6 @@ export class RepairService {
     return this.#track(withAnySignal([signal, this.#stopped.signal], work));
   };
 
-  /** Cancels all running work and waits until it ends. */
   async close(): Promise<void> {
     this.#stopped.abort(new StoreError('CANCELLED'));
     await Promise.allSettled([...this.#running]);

@@ -91,10 +91,10 @@ export class ShardRebuilder {
   }
 
   /**
-   * Rebuilds and stores a shard. Returns the failed sources; if there are none, it is durable.
+   * Rebuilds a shard. Returns the sources that failed; if none did, the new shard is durable.
    *
-   * @throws StoreError INVALID_ARGUMENT, OVERLOADED, CANCELLED, CHECKSUM_MISMATCH (a sum was
-   *   wrong), and errors of the store: DISK_FULL, DISK_FENCED.
+   * @throws StoreError INVALID_ARGUMENT, OVERLOADED, CANCELLED, DISK_FULL, DISK_FENCED;
+   *   CHECKSUM_MISMATCH if a linear combination of source shards was wrong.
    */
   async rebuild(
     store: SegmentStore,
@@ -151,9 +151,7 @@ export class ShardRebuilder {
     }
   }
 
-  /**
-   * Computes one range of the shard. The result lies in the arena and is valid until the next call.
-   */
+  /** Rebuilds one range of the shard into a shared buffer, which is valid until the next call. */
   async #window(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<Uint8Array> {
     const { codec, limiter } = this.#options;
     const { base, windowBytes, signal } = rebuild;
@@ -169,7 +167,7 @@ export class ShardRebuilder {
     return codec.memory.subarray(base, base + lengthBytes);
   }
 
-  /** Reads one range from all sources. If a remote sum fails, reads its shards directly (P2). */
+  /** Reads a range of all inputs. If a helper node's partial sum fails, reads its shards (P2). */
   async #readStreams(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<void> {
     const range = { blobId: rebuild.request.id.blobId, offsetBytes, lengthBytes };
     for (;;) {

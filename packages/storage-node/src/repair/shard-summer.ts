@@ -11,17 +11,16 @@ const TERMS_AT_A_TIME = 8;
 /** A linear combination of shard ranges, held in the codec's memory until `release`. */
 export interface ShardSum {
   readonly bytes: Uint8Array;
-  /** Page checksums of the sum. */
+  /** The checksum of each page of `bytes`. */
   readonly table: Buffer;
   release(): void;
 }
 
 /**
- * Computes the sum that another node requested. Verifies each term by its page checksums on
- * arrival, and computes the page checksums of the sum.
+ * Computes a linear combination of shard ranges (terms) for another node's rebuild. Verifies the
+ * page checksums of each term, and computes those of the result.
  *
- * @throws StoreError INVALID_ARGUMENT · OVERLOADED (not enough memory), or the error of the first
- *   term that cannot be read.
+ * @throws StoreError INVALID_ARGUMENT, OVERLOADED (out of memory), or a term's read error
  */
 export async function sumShards(
   codec: Codec,
@@ -30,7 +29,7 @@ export async function sumShards(
   context: ReadContext,
 ): Promise<ShardSum> {
   const { terms, lengthBytes } = request;
-  // Sizes of shards and pages are multiples of the vector size, so their ranges must be too.
+  // A valid range is a multiple of the SIMD vector size, because shard and page sizes are.
   if (lengthBytes % VECTOR_BYTES !== 0) {
     throw new StoreError('INVALID_ARGUMENT', { lengthBytes });
   }
@@ -43,7 +42,7 @@ export async function sumShards(
   return { ...sum, table: checksums.table() };
 }
 
-/** Reads the terms and computes their linear combination. Returns null if the arena is full. */
+/** Reads shard ranges and sums them, each times its coefficient. Null if codec memory is full. */
 export async function combineTerms<Term extends ShardSumTerm>(
   codec: Codec,
   terms: readonly Term[],

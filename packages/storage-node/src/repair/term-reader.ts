@@ -22,7 +22,7 @@ export interface TermReaderOptions {
   readonly stores: ReadonlyMap<string, SegmentStore>;
   readonly storage: StorageClient & ShardSumReader;
   readonly zone: string;
-  /** The address of this node, when other workers have some of its disks. */
+  /** This storage node's address, for reading disks that its other worker processes serve. */
   readonly self?: SumNode | undefined;
   onTraffic(traffic: RepairTraffic): void;
 }
@@ -72,7 +72,7 @@ export class TermReader {
     if (term.node !== null) this.#count(zone, purpose, range.lengthBytes);
   }
 
-  /** Fills `into` with the sum of `terms`, which a node of `zone` computes. */
+  /** Has the `helper` node compute a linear combination of shard ranges, and reads it. */
   async readSum(
     helper: { readonly node: SumNode; readonly zone: string },
     terms: readonly ShardSumTerm[],

@@ -44,7 +44,7 @@ export class ScrubRun {
   #currentBytes = 0;
   readonly #done: ScrubCounts;
 
-  /** Continues the scrub at `from`, which began `elapsedMs` ago. Null starts a new scrub. */
+  /** Resumes a scrub that began `elapsedMs` ago, or starts a new one if `from` is null. */
   constructor(
     limits: ScrubLimits,
     nowMs: number,

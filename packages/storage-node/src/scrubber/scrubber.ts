@@ -196,7 +196,7 @@ export class Scrubber {
     if (this.#scrub !== null) await this.#save();
   }
 
-  /** If the scrub ended before the restart, waits for the rest of its period. */
+  /** At startup: if the last scrub had finished, sleeps until the next one is due. */
   async #resumeRest(): Promise<void> {
     const found = await this.#load();
     if (found?.hasEnded !== true) return;

@@ -43,7 +43,7 @@ export class RunDirectories {
     }
   }
 
-  /** Removes a directory that was found empty, unless it may still get a segment. */
+  /** Removes an empty directory of single-shard segments, unless new ones may still go into it. */
   async removeEmpty(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     const entry = table.get(run);

@@ -19,7 +19,6 @@ import type { RunDirectories } from './run-directories';
 import { newSegment, segmentPath } from './segment-table';
 import type { Segment, SegmentName, SegmentTable } from './segment-table';
 
-/** The dependencies of the writers of shared and single-shard segments. */
 export interface SegmentContext {
   readonly disk: Disk;
   readonly diskId: string;
@@ -27,7 +26,7 @@ export interface SegmentContext {
   readonly health: DiskHealth;
   readonly clock: Clock;
   readonly random: Random;
-  /** Buffers of `WRITE_BYTES` each, for segments of one large shard. */
+  /** Buffers of `WRITE_BYTES` each, for writing large shards that get their own segment file. */
   readonly writeBuffers: AlignedBuffers;
   /** Makes new names in the segment directory durable. */
   readonly directorySync: GroupSync;

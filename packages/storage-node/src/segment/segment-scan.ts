@@ -35,7 +35,7 @@ export interface SegmentContent {
   readonly binding: SegmentBinding | null;
   readonly entries: readonly RecordEntry[];
   readonly corruptions: readonly SegmentCorruption[];
-  /** Invalid records after the last valid one. Mostly a write that was never acknowledged. */
+  /** Invalid records after the last valid one, usually from a torn, unacknowledged write. */
   readonly torn: readonly SegmentCorruption[];
   /** End of the last valid record. */
   readonly endBytes: number;
@@ -149,7 +149,7 @@ async function scanRecords(
   return { binding, entries, corruptions, torn: undecided, endBytes, isSealed: false };
 }
 
-/** Finds the salt if the segment header is corrupt. Each intact record header contains it too. */
+/** Recovers a segment's salt from the first intact record, if the segment header is corrupt. */
 async function bindingOfFirstRecord(
   file: Readable,
   name: SegmentOfDisk,

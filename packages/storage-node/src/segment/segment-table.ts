@@ -19,12 +19,11 @@ export interface SegmentName {
   readonly kind: SegmentKind;
 }
 
-/** In-memory state of a shared segment, or, with kind `own`, of a run of single-shard ones. */
+/** In-memory state of a multi-shard segment, or (`own`) of a directory of single-shard ones. */
 export interface Segment extends SegmentName {
   sizeBytes: number;
   /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
   tombstoneBytes: number;
-  /** Total size of the segment's footer entries. */
   footerBytes: number;
   /** Smallest sequence of the segment's shard records, dead or live; MAX_SAFE_INTEGER if none. */
   minSequence: number;
@@ -81,10 +80,7 @@ interface OpenSegmentFile {
   isDropped: boolean;
 }
 
-/**
- * Tracks a disk's shared segments and runs of single-shard segments, and caches their file
- * descriptors. Closes idle files when more than `openFilesMax` are open.
- */
+/** Tracks a disk's segment files, and caches up to `openFilesMax` idle file descriptors. */
 export class SegmentTable {
   readonly #disk: Disk;
   readonly #segments = new Map<number, Segment>();

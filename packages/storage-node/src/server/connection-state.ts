@@ -24,11 +24,10 @@ export type ConnectionState =
 /** Waits for a complete request head. */
 export interface HeadState {
   readonly kind: 'head';
-  /** Bytes of the head at the start of the scratch buffer. */
+  /** How many bytes of the request line and headers are buffered so far. */
   filledBytes: number;
 }
 
-/** Fields common to all connection states within a request-response exchange. */
 interface Exchanging {
   /** The connection closes after this exchange. */
   readonly isLast: boolean;
@@ -40,10 +39,9 @@ interface HeldState extends Exchanging {
   readonly missingBytes: number;
 }
 
-/** The sink receives the body. */
+/** The connection state in which the request body is streamed to `sink`. */
 export interface BodyState extends Exchanging {
   readonly kind: 'body';
-  /** Bytes that have not arrived yet. */
   missingBytes: number;
   readonly sink: BodySink;
   /** True while the sink applies backpressure. */

@@ -33,7 +33,7 @@ export interface RemoteDisks {
   call(method: DiskMethod, request: object, signal: AbortSignal): Promise<object>;
 }
 
-/** Per-worker timeout for calls about all disks, so that one hung disk hides no others. */
+/** Per-worker timeout of a call to all workers, so that one hung disk cannot block the call. */
 const PART_TIMEOUT_MS = 1_000;
 
 /** Routes each call to the worker that has its disk, and merges responses about all disks. */

@@ -17,7 +17,7 @@ export function readInPlace(
   reader: InPlaceReader,
 ): OpenedSocket {
   const socket = network.readInPlace(accepted, reader);
-  // Without its handle, destroying the old socket only corrects the server's connection count.
+  // `socket` took over the connection, so this only decrements the server's connection count.
   if (socket !== accepted) accepted.destroy();
   return { socket, isInPlace: true };
 }

@@ -159,7 +159,7 @@ class LocalExchange implements Exchange {
   }
 
   respond(): void {
-    // No status to send: the promise of the `Serve` call reports the outcome.
+    // An in-process call has no HTTP status. Its promise reports the outcome.
   }
 
   begin(_status: number, _fields: ResponseFields, pieces: readonly Uint8Array[]): Promise<void> {

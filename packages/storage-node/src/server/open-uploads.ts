@@ -46,10 +46,10 @@ export class OpenUploads {
   }
 
   /**
-   * Stores what an upload has received, as the shard of a shorter blob.
+   * Ends a running shard upload early, and stores it for a blob truncated to `blobSizeBytes`.
    *
-   * @throws StoreError SHARD_NOT_FOUND when no upload has these bytes in time; INVALID_ARGUMENT;
-   *   the errors of `ShardUpload.finish`
+   * @throws StoreError SHARD_NOT_FOUND when no upload receives enough bytes in time;
+   *   INVALID_ARGUMENT; the errors of `ShardUpload.finish`
    */
   async cut(location: DiskShard, { blobSizeBytes, tableChecksum }: ShardCut): Promise<void> {
     for (let waitedMs = 0; waitedMs < CUT_WAIT_MS; waitedMs += POLL_MS) {
@@ -79,7 +79,7 @@ function keyOf({ diskId, id }: DiskShard): string {
   return `${diskId}/${shardName(id)}`;
 }
 
-/** Returns a truncated shard's attributes. Only a cut after a full stripe keeps the layout. */
+/** Returns a shard's attributes once its blob is truncated, which must be at a stripe boundary. */
 function shorterShard(whole: ShardAttributes, blobSizeBytes: number): ShardAttributes {
   const layout = stripeLayout(blobSizeBytes, whole.profile, whole.blockBytes);
   const isPrefix = layout.fullStripes > 0 && layout.tailBlockBytes === 0;

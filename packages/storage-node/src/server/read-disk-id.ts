@@ -4,12 +4,12 @@ import type { Network, PreAuthQueue } from '@azimuth/common';
 
 import { readInPlace } from './in-place-socket';
 
-/** The request line and the server name of a TLS ClientHello come within these bytes. */
+/** Most bytes to search for the disk id, which is in the request line or the TLS server name. */
 const FIRST_BYTES_MAX = 1_024;
 const ID = /\/([0-9a-f]{32})|\x20([0-9a-f]{32})|\r\n\r\n/;
 
 export interface NamedConnection {
-  /** A paused socket that replaces the accepted one. */
+  /** The connection's socket, paused. Use it instead of the one passed to `readDiskId`. */
   readonly socket: Socket;
   readonly address: string;
   readonly firstBytes: Uint8Array;
@@ -18,11 +18,10 @@ export interface NamedConnection {
 }
 
 /**
- * Reads a new shard connection until it has named its disk: after a slash in the first request, or
- * after the length of the TLS server name (RFC 6066, section 3). Null when it ends first, or loses
- * its entry in `queue`.
+ * Reads a new connection up to the disk id in its first request path or its TLS server name (RFC
+ * 6066, section 3). Returns null if the connection closes first or is evicted from `queue`.
  *
- * @param accepted from a server with `pauseOnConnect`
+ * @param accepted a socket from a server with `pauseOnConnect`
  */
 export function readDiskId(
   network: Network,

@@ -75,7 +75,7 @@ export interface Exchange extends Pick<
   ShardExchange,
   'isCut' | 'receive' | 'respond' | 'begin' | 'send' | 'destroy'
 > {
-  /** Offers the complete response body without a copy. Returns false if it must be sent. */
+  /** Lends the whole response body to an in-process caller. If false, the body must be sent. */
   borrow?(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean;
   readonly head: Pick<RequestHead, 'contentLength'>;
 }
@@ -99,7 +99,7 @@ export class RequestConnection {
     this.deadlineMs = options.nowMs() + KEEP_ALIVE_MS;
     const { firstBytes: first = NO_BYTES } = options;
     this.#scratch.set(first);
-    // The socket requests its first buffer before `firstBytes` are consumed, so skip past them.
+    // `#scratch` starts with the unparsed `firstBytes`, so the first read must land after them.
     let firstBuffer: Uint8Array | null = this.#scratch.subarray(first.length);
     const { socket, isInPlace } = open({
       buffer: () => firstBuffer ?? this.#nextBuffer(),
@@ -150,7 +150,7 @@ export class RequestConnection {
   /** Closes the connection after `deadlineMs` has passed. The listener's sweep calls it. */
   expire(nowMs: number): void {
     const state = this.#state;
-    // Close gracefully only for a client that is still sending, and may yet read our response.
+    // If we responded early and the client is still sending, close gracefully so it can read that.
     if (state.kind === 'skip' && state.hasResponded && state.isLast) this.#end(nowMs);
     else this.destroy();
   }
@@ -398,8 +398,8 @@ export class RequestConnection {
       if (filledBytes === scratch.length) this.#refuseHead();
       return;
     }
-    // Keep the bytes after the request head, which all arrived in this read. If the read went into
-    // `scratch`, `set` may just have shifted them, so take them from `filled`.
+    // Save the bytes that follow the request head. If `pending` is a view of `scratch`, the
+    // `scratch.set` above may have moved them, so take them from `filled` instead.
     const restAt = end + HEAD_END.length;
     this.#pending = this.#isInScratch(pending)
       ? after(filled, restAt)
@@ -507,5 +507,5 @@ function after(bytes: Uint8Array, start: number): Uint8Array {
 }
 
 function noop(): void {
-  // Only the callback of the last piece matters.
+  // When several buffers are written together, only the last needs a real callback.
 }

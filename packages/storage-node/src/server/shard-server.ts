@@ -34,7 +34,6 @@ const SUMS = 'sums';
 /** Allowance for encryption tags, which make a one-stripe shard slightly longer than a block. */
 const TAGS_BYTES_MAX = 1024;
 
-/** Metrics of one request. */
 export interface ShardTraffic extends Outcome {
   readonly operation: ShardRequest['kind'] | 'invalid';
   readonly code: string;
@@ -48,7 +47,6 @@ export interface ShardServerOptions extends Omit<ShardListenerOptions, 'onExchan
   readonly seen: Pick<SeenHistory, 'recoveryEpoch'>;
   readonly inFlightBytesMax: number;
   readonly logger: Logger;
-  /** Limits the work that repair causes on this node. */
   readonly repairLimiter: RateLimiter;
   readonly clientLoad: ClientLoad;
   sum(request: ShardSumRequest): Promise<ShardSum>;
@@ -63,9 +61,9 @@ export interface ShardServer {
   close(): Promise<void>;
 }
 
-/** Roles that may read and write shards, proven by certificate (`secure`) or session (`crc`). */
+/** Roles that may read and write shards. */
 export const BULK_ROLES: readonly Role[] = ['gateway', 'curator', 'admin'];
-/** Roles that get a session key in mode `crc`. */
+/** Roles that may get a session key to authenticate shard requests without TLS (mode `crc`). */
 export const SESSION_ROLES: readonly Role[] = [...BULK_ROLES, 'replication', 'storage'];
 
 /** The role of peer storage nodes, which may only read the shards that they need for rebuilds. */
@@ -324,9 +322,8 @@ class ShardRequestHandler {
 }
 
 /**
- * Fences callers from before a metadata recovery, who could delete shards that are needed again.
- *
- * @throws StoreError UNAVAILABLE
+ * Rejects a caller whose metadata predates a disaster recovery, because it could delete shards that
+ * the recovered metadata references. @throws StoreError UNAVAILABLE
  */
 export function requireRecoveryEpoch(epoch: number, seen: ShardServerOptions['seen']): void {
   if (epoch >= seen.recoveryEpoch) return;

@@ -6,7 +6,7 @@ import type { BodySink, ShardUpload } from '../store/shard-store';
 
 /** All uploads of the process receive into this buffer; `fill` copies from it before it returns. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** Most bytes that an upload reads without a write buffer: enough to see that data is arriving. */
+/** Bytes that an upload may read before it acquires write buffers, to see that data is coming. */
 const FIRST_PIECE_BYTES = 2 * 1024;
 /** Longest hold on write buffers, so a gateway that stalls mid-block cannot starve others. */
 const HOLD_MS_MAX = 1_000;

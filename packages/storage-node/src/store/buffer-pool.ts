@@ -7,7 +7,6 @@ export const BUFFER_STEP_BYTES = 32 * 1024;
  */
 export class BufferPool {
   readonly #idleBytesMax: number;
-  /** The unused buffers, least recently used first. */
   readonly #idle: Buffer[] = [];
   #idleBytes = 0;
 

@@ -4,7 +4,7 @@ import { StoreError } from '@azimuth/common';
 import type { ShardId } from '../segment/shard-id';
 import type { UploadTarget } from './wire-shard';
 
-/** Upload target for a shard already stored intact. It only compares the page checksums. */
+/** Handles a repeated upload of a stored shard: discards the bytes, and compares checksums. */
 export function compareTarget(id: ShardId, readTable: () => Promise<Buffer>): UploadTarget {
   const writeBuffer = Buffer.allocUnsafe(PAGE_BYTES);
   return {

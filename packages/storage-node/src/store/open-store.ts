@@ -5,7 +5,7 @@ import { SegmentStore } from './segment-store';
 
 /**
  * Opens the store of a disk. After a crash loop, first deletes the index, calls `onDiscard`, and
- * rebuilds the index from the segments. The caller must end `starts`, also when this fails.
+ * rebuilds the index from the segments. The caller must call `starts.end()`, even if this fails.
  *
  * @throws StoreError see {@link SegmentStore.open}.
  */

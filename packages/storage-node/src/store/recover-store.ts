@@ -185,7 +185,7 @@ class Recovery {
     await index.reset();
     await index.apply(findings);
     await this.#merge(names, new Set());
-    // Restore the entries whose records were not found, so that a read reports SHARD_CORRUPT (V5).
+    // Keep old index entries of shards that the rebuild missed, so reads report SHARD_CORRUPT (V5).
     for (const location of acknowledged) {
       if ((await index.newestSequence(location.id)) >= location.sequence) continue;
       const hasFile = numbers.has(location.segment);
@@ -280,7 +280,7 @@ class Recovery {
     const file = await context.disk.open(segmentPath(segment), 'write');
     try {
       await file.truncate(endBytes);
-      // The footer must prove that the records and the name are durable (V4).
+      // Sync the records and directory entry first: a footer implies that both are durable (V4).
       await syncOrFence(context, file);
       if (segment.kind === 'own') await context.runs.sync(runOf(segment.number));
       await writeOrFence(context, file, [footer], endBytes);

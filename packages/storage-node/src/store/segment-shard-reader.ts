@@ -20,7 +20,6 @@ export interface ReaderSource {
   readonly location: ShardLocation;
   readonly pool: BufferPool;
   release(): void;
-  /** Called when the shard turns out to be corrupt. */
   onCorrupt(problem: string): void;
 }
 

@@ -1,7 +1,6 @@
 import type { ShardAttributes } from '@azimuth/cluster-client';
 import type { DiskState } from '@azimuth/placement';
 
-/** The receiver of a request body. */
 export interface BodySink {
   /** The memory for the next bytes, valid until the next call. Empty only after the last byte. */
   writeBuffer(): Uint8Array;
@@ -56,7 +55,7 @@ export interface ShardReader {
    * @throws StoreError SHARD_CORRUPT.
    */
   next(): Promise<Uint8Array | null>;
-  /** Ends the read, but keeps the last bytes valid until the returned function is called. */
+  /** Like `close`, but the last result of `next` stays valid until the returned function runs. */
   lend(): () => void;
   close(): void;
 }

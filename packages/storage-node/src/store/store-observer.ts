@@ -1,4 +1,3 @@
-/** The events of a store that its process counts in metrics. */
 export interface StoreObserver {
   synced(seconds: number): void;
   scrubbed(bytes: number): void;

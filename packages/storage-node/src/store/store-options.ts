@@ -8,7 +8,6 @@ import type { IndexBackend } from '../index/index-backend';
 import type { MaintenanceLimits } from './store-maintenance';
 import type { StoreObserver } from './store-observer';
 
-/** The dependencies and limits of the store of one disk. */
 export interface SegmentStoreOptions {
   readonly disk: Disk;
   readonly identity: DiskIdentity;
@@ -33,6 +32,6 @@ export interface SegmentStoreOptions {
   readonly isIndexCorrupt?: boolean;
   /** Called on index corruption. The owner must reopen the store with `isIndexCorrupt`. */
   readonly onIndexCorrupt?: () => void;
-  /** Called when exhausted space or descriptors are back. The owner must reopen the store. */
+  /** Called when disk space or file descriptors are free again. The owner must reopen the store. */
   readonly onSpaceFreed?: () => void;
 }

@@ -8,7 +8,7 @@ const NO_BUFFER = new Uint8Array();
 
 /** The destination of an upload's bytes. Its buffer may extend past the end of the shard. */
 export interface UploadTarget extends BodySink {
-  /** Stores the shard, or a `shorter` one. Called when its bytes have arrived and match `table`. */
+  /** Stores the shard once it matches the checksum `table`. `shorter` is set if truncated. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
   flush?(): Promise<void>;
   discard(): Promise<void>;

@@ -91,7 +91,7 @@ export function replaceData(
   blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
-  // Other versions still need a shared body, so the new one gets its own id. The log index cannot
+  // If other versions share the old body, the new body needs a new id. Use the log index: it cannot
   // collide with the default ids, which are version sequences and far larger.
   const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
   state.releaseBody(at, head, nowMs);

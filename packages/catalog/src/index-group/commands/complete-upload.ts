@@ -29,7 +29,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
   const upload = state.uploads.require(at, uploadId);
   state.usage.checkOpen(args.bucketId);
   state.region.check(draft.replica);
-  // Read only the named parts: a client can repeat a rejected completion indefinitely.
+  // Read only the parts that the request lists, so that repeated invalid requests stay cheap.
   const chosen = chooseParts(args.parts, (number) => {
     const part = state.uploads.part(at, uploadId, number);
     // The client must upload a lost part again, or we would acknowledge an unreadable object.

@@ -70,7 +70,7 @@ function findVersion(versions: VersionStore, at: KeyAddress, args: Args): Stored
   const isSame =
     args.sequence === undefined ||
     version?.head.sequence === args.sequence ||
-    // The origin region identifies the version by its own sequence.
+    // A replicated update names the version by the sequence that it has in its origin region.
     version?.head.replica?.sequence === args.sequence;
   if (version === null || !isSame) throw new StoreError('KEY_NOT_FOUND');
   return version;
@@ -148,7 +148,7 @@ function isRequest({ status, isOverdue }: ReplicationState): boolean {
   return status === 'PENDING' && isOverdue !== true;
 }
 
-/** Returns the S3 replication events for a state change. A timely copy has none. */
+/** Returns the events for replications that just failed, became overdue or ended late. */
 function copyOutcomes(before: VersionHead, after: VersionHead): readonly VersionEventKind[] {
   return Object.entries(after.replication ?? {}).flatMap(([name, state]): VersionEventKind[] => {
     const old = lookUp(before.replication, name);
@@ -163,8 +163,8 @@ function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): V
   const { tags = head.tags, acl = head.acl, change } = args;
   const changed = { ...head, tags, acl };
   if (change === undefined) return changed;
-  // The origin region forwards each change to all destinations. One that had no copy when the
-  // change was made would otherwise end up with the old tags.
+  // This change came from another region. If the version originated here, forward the change to all
+  // destinations: one that had no replica when it was made would keep the old tags.
   if (typeof change === 'object') {
     const copies = head.replica === undefined ? head.replication : undefined;
     return { ...changed, ...pendingAgain(copies), changed: change };
@@ -204,7 +204,7 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
       const next = isRepair ? { ...state, isRepair } : state;
       return [[destination, withCopyIds(next, old, state)] as const];
     }
-    // This replication result is outdated. Keep only its copy's ids, which later updates need.
+    // Ignore an outdated result, except for the destination's version ids: later updates need them.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
   });
   if (accepted.length === 0) return head;

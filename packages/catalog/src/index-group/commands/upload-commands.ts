@@ -6,7 +6,6 @@ import { addressOf, isCopy } from '../index-state';
 import type { IndexHandlers } from '../index-state';
 import { sizeOfParts } from '../upload-store';
 
-/** The commands of multipart uploads, except their completion. */
 export const UPLOAD_COMMANDS = {
   CreateUpload(state, args, context) {
     const at = addressOf(args.upload);

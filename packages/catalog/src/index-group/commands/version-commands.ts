@@ -11,7 +11,6 @@ import { addressOf } from '../index-state';
 import type { IndexHandlers } from '../index-state';
 import { acceptRepeatedCopy } from './repeated-copy';
 
-/** The commands that add and delete versions. */
 export const VERSION_COMMANDS = {
   CommitVersion(state, args, context) {
     const { draft, data } = args;
@@ -49,7 +48,9 @@ export const VERSION_COMMANDS = {
     if (!checkDeletePrecondition(args.precondition, target)) {
       return { versionId, isDeleteMarker: false };
     }
-    // Apply the quota only if the target is absent: deleting a stored object must work over quota.
+    // During an import, a delete stores a record that keeps the key from being imported again.
+    // Check that record against the quota only if nothing is deleted: real deletes must work over
+    // quota.
     const sealBytesMax = target === null ? args.budget?.bytes : undefined;
     if (versionId !== null) {
       state.imports.requireCapacity(at, sealBytesMax);

@@ -11,8 +11,8 @@ import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-ke
 
 const LIFE_MS = 30 * DAY_MS;
 /**
- * Maximum number of records that count a principal's overwrites and deletes in one minute, over all
- * accounts. One account's fair share fits five principals that write nonstop.
+ * Limit on change count records (one per bucket, author and minute), over all accounts. One
+ * account's share of it is enough for five authors that write nonstop.
  */
 const COUNTS_MAX = 1_000_000;
 const MINUTE_BYTES = 4;

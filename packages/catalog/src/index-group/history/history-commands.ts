@@ -12,7 +12,7 @@ import { findAgain } from './history-queries';
 import { isReadable } from './key-walk';
 import type { RemovedVersion } from './removed-versions';
 
-/** A command stops after releasing this many blobs, the most that one version can have. */
+/** Limits the work of one command: it stops after freeing this many blobs (a version's maximum). */
 const BLOBS_PER_COMMAND = 10_000;
 const REWIND: Actor = { name: 'rewind', bypassesGovernance: false };
 

@@ -41,7 +41,7 @@ export async function getVersionAt(
   throw new StoreError('OVERLOADED', { reason: 'the version was removed during the read' });
 }
 
-/** Looks up a live or removed version by point reads; null if it is no longer there. */
+/** Rereads a live or removed version that a scan found earlier; null if it is gone. */
 export function findAgain(
   { versions, removed }: IndexState,
   at: KeyAddress,

@@ -24,7 +24,7 @@ import type { RemovedVersion } from './removed-versions';
 
 /** Approximate number of versions that one query reads, so that it cannot starve other tenants. */
 const VERSIONS_READ_MAX = 2_000;
-/** Versions that a rewind may read beyond `VERSIONS_READ_MAX` in a key that it resumes. */
+/** Extra versions that a rewind query may read of the key at which the previous page stopped. */
 const RESUMED_READ_MAX = 8_000;
 
 export type HistoricalVersion =
@@ -107,10 +107,10 @@ export class KeyWalk {
   }
 
   /**
-   * Returns the versions of the key from `peek` that were current at `timeMs` and at `startMs`,
-   * when a rewind began, and advances. If the key has too many versions to find the first, returns
-   * a position to pass as `from` to a new walk. If too many for the second, substitutes the current
-   * version, provided that it existed then.
+   * Finds the peeked key's versions that were current at `timeMs` and at `startMs` (a rewind's
+   * start), and advances. If the read limit is reached before the version at `timeMs`, returns a
+   * position to pass as `from` to a new walk. If only the version at `startMs` is still missing,
+   * uses the current version, provided that it existed then.
    */
   async take(
     keyBytes: Buffer,
@@ -153,7 +153,7 @@ export class KeyWalk {
     return pair?.[0].equals(recordKey('k', address)) === true ? decodeVersion(key, pair[1]) : null;
   }
 
-  /** Merges a key's live and removed versions. May skip those that existed at none of `timesMs`. */
+  /** Yields a key's live and removed versions. May skip those absent at all of `timesMs`. */
   async *#newestFirst(
     address: Buffer,
     current: StoredVersion | null,

@@ -34,7 +34,7 @@ const NO_CONTENT = Buffer.alloc(0);
 /** A deleted or overwritten version, retained for point-in-time reads. */
 export interface RemovedVersion {
   readonly head: VersionHead;
-  /** The next older version that existed at the removal; 0 for none. */
+  /** Sequence of the key's next older version at the time of removal; 0 if there was none. */
   readonly olderSequence: number;
   /** Log index of the removal. It tells apart repeated removals of the same version. */
   readonly serial: number;

@@ -21,7 +21,7 @@ export function stepOf(history: KeyHistory, rewindMs: number | null): RewindStep
   return isUntouched ? stepTo(key, current, then) : { key, action: 'written' };
 }
 
-/** Start time of the rewind that wrote the current version or removed the last one, or null. */
+/** Identifies, by start time, the bucket rewind that made a key's latest change; null if none. */
 function rewindOf(current: VersionHead | null, last: HistoricalVersion | null): number | null {
   if (current !== null) return current.rewindMs ?? null;
   return last?.serial == null ? null : last.rewindMs;

@@ -30,7 +30,7 @@ export const IMPORT_COMMANDS = {
     }
     const after = { ...withoutField(before, 'retention', 'legalHold'), ...attributes };
     if (!isDeepStrictEqual(lockOf(before), lockOf(after))) {
-      // The import source may have allowed a GOVERNANCE bypass. COMPLIANCE is still enforced.
+      // Bypass GOVERNANCE retention, as a user at the source may have. COMPLIANCE still holds.
       const isAllowed = mayChangeRetention(before, after, context.trustedMs, true);
       state.locks.enforce(at, { versionId, action: 'change', isAllowed, before, after }, context);
     }

@@ -15,8 +15,8 @@ import {
 import type { KeyAddress } from '../versions/version-store';
 
 /**
- * Per-bucket limit on the records that stop an import from recreating deleted keys: some ten
- * million keys. Nothing else bounds them, since clients can delete any number of absent keys.
+ * Per-bucket size limit of the tombstones that stop an import from recreating deleted keys. It fits
+ * about ten million keys. Without it, deletes of absent keys could add tombstones without bound.
  */
 const SEALS_BYTES_MAX = 2 ** 30;
 const BYTES_PER_SEAL = 48;
@@ -24,13 +24,13 @@ const BYTES_PER_SEAL = 48;
 type Fields = [sealedMs: number | null, report: KeyReport | null];
 
 /**
- * Keeps the versions of an import from undoing what clients do meanwhile.
+ * Keeps a running import from undoing the writes and deletes of clients.
  *
- * I1 The imported versions of a key are below all others. So a write of a client stays on top, and
- *    needs no record here.
- * I2 A client that removes a version, or changes an imported one, seals the key in the same apply.
- *    The import then neither adds, changes nor removes a version of it.
- * I3 A closed import counts as a seal on each key, so that its records can go.
+ * I1 Imported versions sort as older than all other versions of their key. So a client's write
+ *    stays current, and needs no record here.
+ * I2 When a client removes a version or changes an imported one, the same log entry seals the key:
+ *    the import may no longer add, change or remove any of its versions.
+ * I3 Once the import is closed, every key counts as sealed, so the per-key records can be deleted.
  */
 export class ImportedKeys {
   readonly #records: CheckedStore;
@@ -86,7 +86,7 @@ export class ImportedKeys {
     });
   }
 
-  /** Like {@link sizeBytes}, but null if the bucket has no running import. */
+  /** Bytes of the records that close keys to the bucket's import; null if no import runs. */
   #sealsBytes(bucketId: string): number | null {
     return this.#records.getRecord(importKey(bucketId)) as number | null;
   }

@@ -7,9 +7,8 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 import type { ImportedKeys } from './imported-keys';
 
 /**
- * Checks that an imported version may have the sequence that its importer chose (I1, I2). The
- * importer has planned on an earlier state, and plans again after a refusal.
- *
+ * Checks that the sequence number chosen for an imported version is still valid (I1, I2). The key
+ * may have changed since the importer read it, in which case the importer plans again.
  * @throws StoreError PRECONDITION_FAILED
  */
 export function checkImportedPosition(

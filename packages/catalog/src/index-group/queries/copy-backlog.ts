@@ -7,8 +7,8 @@ import type { IndexState } from '../index-state';
 
 const READ_EVENTS = 500;
 /**
- * Maximum events searched for the oldest version that awaits replication. Unconsumed events may be
- * done already: replication workers checkpoint late, and finish copies out of order.
+ * Most events to search for the oldest unreplicated version. The first unconsumed events may
+ * already be replicated, because workers checkpoint late and finish out of order.
  */
 const ARRIVED_EVENTS_MAX = 10_000;
 
@@ -34,7 +34,7 @@ async function oldestPending(
 ): Promise<PendingCopy | null> {
   const log = events.find(bucketId);
   const consumer = log?.consumers.find(({ name }) => name === REPLICATION_CONSUMER + destination);
-  // If the event log has overflowed, the oldest pending copy may have no event.
+  // Give up if the log dropped unread events, as the oldest pending copy may be among them.
   if (log === null || consumer === undefined || consumer.position < log.first) return null;
   let { position } = consumer;
   for (let read = 0; read < ARRIVED_EVENTS_MAX; read += READ_EVENTS) {

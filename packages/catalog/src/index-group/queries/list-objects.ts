@@ -10,9 +10,8 @@ type Args = IndexQueries['ListObjects']['args'];
 type Result = IndexQueries['ListObjects']['result'];
 
 /**
- * Returns a page of the current versions of a bucket, K-1 to K-3 and K-7. It reads a range of `k`
- * records in byte order. A seek skips all keys under a common prefix, so the cost does not depend
- * on their number.
+ * Returns a page of a bucket's current versions in key order (K-1 to K-3, K-7). One seek skips all
+ * keys under a common prefix, so the cost does not depend on their number.
  *
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */

@@ -6,7 +6,7 @@ import { BUCKET_ID_BYTES, keyBytesOf, sequenceOf } from '../record-keys';
 
 type Query = IndexQueries['NextOldBodies'];
 
-/** Returns the next oldest inline bodies. Value files are in age order, so no queue is needed. */
+/** Returns the next page of object bodies that are stored inline in the metadata, oldest first. */
 export function nextOldBodies({ records }: IndexState, args: Query['args']): Query['result'] {
   const pairs = records.nextOldBodies(args);
   const bodies = (pairs ?? []).flatMap(([key, content]) => {

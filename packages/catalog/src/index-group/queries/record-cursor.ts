@@ -33,7 +33,6 @@ export class RecordCursor {
     this.#readSize = count;
   }
 
-  /** Skips everything before `target`. */
   skipTo(target: Buffer): void {
     for (;;) {
       const pair = this.#buffered.at(-1);

@@ -14,7 +14,7 @@ export interface LastSplit {
   /** Log index of the split entry. */
   readonly index: number;
   readonly incarnations: readonly string[];
-  /** Where the deletion of records that the split gave away resumes; null when finished. */
+  /** Key at which to resume deleting the records that the other group now owns; null when done. */
   readonly sweepFrom: Uint8Array | null;
 }
 
@@ -42,7 +42,7 @@ export class OwnedSlots {
     return this.#last;
   }
 
-  /** The number of this index group's last split; 0 if it never took part in one. */
+  /** The cluster's index group count right after this group's last split; 0 if it had none. */
   get split(): number {
     return this.#last?.split ?? 0;
   }
@@ -71,9 +71,9 @@ export class OwnedSlots {
   }
 
   /**
-   * Checks that this group owns a request's index slots (S2). Null slots mean the entire group.
+   * Checks that this index group owns a request's index slots (S2). If `slotsOf` returns null, the
+   * request covers the whole group, and `split` must be the group's latest split.
    *
-   * @param split the last split of this index group that the caller knows
    * @throws StoreError WRONG_GROUP; `detail.group` is where to send a request for one slot
    */
   check(slotsOf: () => readonly number[] | null, split = 0): void {
@@ -95,7 +95,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** Hides records that a split gave away from range reads (S3). Call again after deleting them. */
+  /** Makes range reads skip records that a split moved away (S3). Call again once they are gone. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

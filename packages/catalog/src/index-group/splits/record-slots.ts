@@ -33,7 +33,7 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
     case 'z':
       return slotOfAddress(key, key.indexOf(0) + 9);
     default:
-      // A pending-work pointer (`q`) needs no slot: it is deleted with its outbox entry.
+      // A `q` record points to an outbox entry and is deleted with it, so it needs no index slot.
       return null;
   }
 }

@@ -25,7 +25,7 @@ export const SPLIT_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Deletes a record that a split moved away. Checks ownership rather than trust the command. */
+/** Deletes a record left over from a split, unless this index group still owns it. */
 function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void {
   const content = records.get(key);
   if (content === null) return;

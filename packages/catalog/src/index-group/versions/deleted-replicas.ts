@@ -8,13 +8,13 @@ import { recordKey, uploadSuffix } from '../record-keys';
 import { isFromElsewhere, positionOf } from './version-order';
 import type { KeyAddress } from './version-store';
 
-/** How long deletes of replicated versions are remembered. A copy resent later undoes them. */
+/** Lifetime of a deleted replica's tombstone. After it, a resent copy recreates the version. */
 export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
-/** Maximum replica tombstones over all accounts. Each takes about 350 bytes with its expiry. */
+/** Maximum tombstones of deleted replicated versions, over all accounts. About 350 bytes each. */
 const DELETED_MAX = 4_000_000;
 /**
- * Fraction of a metadata quota up to which deleting an absent version may add a tombstone. A full
- * quota rejects incoming replication, which deletes of made-up ids must not cause.
+ * Deleting a nonexistent version adds a tombstone only below this fraction of the metadata quota.
+ * Otherwise deletes of made-up ids could fill the quota, and so block incoming replication.
  */
 const ABSENT_SHARE = 1 / 2;
 
@@ -27,13 +27,12 @@ interface Deletion {
 }
 
 /**
- * Tombstones for replicated versions that were deleted here by id.
+ * Tombstones for replicated versions that were deleted here by id. A region resends a copy if it
+ * got no response, possibly much later, and that must not resurrect the version.
  *
- * A region resends a copy if it got no response, possibly much later, and that must not resurrect
- * the version. A tombstone is evicted after `OUTAGE_MS_MAX`, or when newer ones fill its account's
- * share. A replica older than `OUTAGE_MS_MAX` leaves none, so expiring old versions costs nothing.
- *
- * A size quota never evicts these tombstones. It rejects requests that could add more.
+ * A tombstone is evicted after `OUTAGE_MS_MAX`, or when its account has too many newer ones.
+ * Deleting a version that arrived more than `OUTAGE_MS_MAX` ago creates no tombstone. A full size
+ * quota evicts no tombstones; requests that could add more are rejected instead.
  */
 export class DeletedReplicas {
   readonly #records: CheckedStore;
@@ -55,8 +54,8 @@ export class DeletedReplicas {
   }
 
   /**
-   * Records a version's deletion if another region may still send a copy of it. The quota `budget`
-   * is enforced only if the version was absent, so that stored data can always be deleted.
+   * Stores a tombstone if another region may still send a copy of the deleted version. The quota
+   * `budget` applies only to deletes of absent versions, so stored data can always be deleted.
    */
   add(
     at: KeyAddress,
@@ -77,7 +76,7 @@ export class DeletedReplicas {
     if (!isKnown) this.expiry.add(key, account, nowMs);
   }
 
-  /** True when this version was deleted here, or a later one with the same id `null`. */
+  /** True if this region has deleted the incoming version or, for id `null`, a newer one. */
   has(at: KeyAddress, replica: ReplicaOrigin): boolean {
     const position = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
     return position !== null && (position === 0 || positionOf(replica) <= position);

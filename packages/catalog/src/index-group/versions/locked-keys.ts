@@ -6,8 +6,8 @@ import type { CheckedStore } from '../../engine/checked-store';
 import { invertedSequence, plainKey } from '../record-keys';
 
 /**
- * The locked versions of each KMS key, the longest lock first. So one read says how long a key is
- * needed, however many versions there are. Other versions have no record.
+ * Indexes the versions under Object Lock by their KMS key, latest lock expiry first. So a single
+ * read tells until when a KMS key must not be destroyed.
  */
 export class LockedKeys {
   readonly #records: CheckedStore;
@@ -16,7 +16,6 @@ export class LockedKeys {
     this.#records = records;
   }
 
-  /** Updates the index when a version is added, changed or removed. */
   change(address: Buffer, before: VersionHead | null, after: VersionHead | null): void {
     const [old, next] = [entryOf(address, before), entryOf(address, after)];
     if (old !== null && next !== null && old.key.equals(next.key)) return;
@@ -24,7 +23,10 @@ export class LockedKeys {
     if (next !== null) this.#records.putRecord(next.key, next.endMs);
   }
 
-  /** Pins or unpins a deleted, recoverable version's KMS key. `serial`: the delete's log index. */
+  /**
+   * Marks a KMS key as needed, or no longer needed, by a deleted version that can still be
+   * recovered. `serial` is the log index of the deletion.
+   */
   hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
     const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
     if (entry === null) return;

@@ -21,7 +21,6 @@ export class TieringIndex {
     this.#records = records;
   }
 
-  /** Updates the index when a version is added, changed or removed. */
   change(bucketId: string, before: VersionHead | null, after: VersionHead | null): void {
     if (before?.restore !== undefined)
       this.#records.delete(restoreKey(bucketId, before, before.restore));

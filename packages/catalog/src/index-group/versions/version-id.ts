@@ -21,7 +21,6 @@ export function encodeVersionId(nowMs: number, sequence: number): string {
   return GROUPS.map((group) => digitsOf(group).padStart(8, '0')).join('');
 }
 
-/** What {@link encodeVersionId} put into an id. */
 export interface VersionIdParts {
   readonly timeMs: number;
   readonly sequence: number;

@@ -39,7 +39,7 @@ const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 /** The fields that identify a version across regions. */
 type VersionIdentity = Pick<ReplicaOrigin, 'versionId' | 'sequence' | 'lastModifiedMs'>;
 
-/** Returns a version id's default sort number: the middle of the range that the id maps to. */
+/** Maps a version id to its default `sequence`, the number that orders a key's versions. */
 export function sequenceOf({ timeMs, sequence }: VersionIdParts): number {
   const first = timeMs * SEQUENCES_PER_MS;
   return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_POSITION + HALF_POSITION;
@@ -90,9 +90,9 @@ export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number
   return isValidPosition(position, nowMs) && !isAhead ? position : null;
 }
 
-/** True if the time in the version sequence `middle` is neither too old nor too far ahead. */
+/** True if the timestamp encoded in version sequence `middle` is within the accepted range. */
 export function isValidPosition(middle: number, nowMs: number): boolean {
-  // Check the low end of the range, because a replica may get any sequence in it (O3).
+  // A replica may get any sequence within `HALF_POSITION` of `middle` (O3), so check the lowest.
   const isTimed = middle - HALF_POSITION >= SEQUENCE_MIN;
   return isTimed && middle <= (nowMs + REPLICA_AHEAD_MS_MAX) * SEQUENCES_PER_MS;
 }
@@ -103,9 +103,8 @@ export function isForeignId(versionId: string): boolean {
 }
 
 /**
- * Compares two versions with the same id. Only the id `null` can pass to another version, and of
- * two such versions only the one that was written last stays (R-17). Returns a positive number when
- * `a` was written last, and 0 for the same version.
+ * Orders two versions with the same id by write time: positive if `a` is later, 0 if they are the
+ * same version. Only the id `null` is ever reused, and then the last write wins (R-17).
  */
 export function compareWritten(a: VersionHead, b: VersionIdentity & { etag: string }): number {
   if (a.versionId !== NULL_VERSION_ID) return 0;
@@ -138,7 +137,7 @@ function bitsOf(bucketId: string): number {
   return Number.parseInt(bucketId.slice(0, 8), 16) % BUCKET_VALUES;
 }
 
-/** Returns the sequences that a version with this id can have, if it is not the current one. */
+/** Returns the sequence numbers under which a noncurrent version with this id may be stored. */
 export function possibleSequences(versionId: string, current: StoredVersion): readonly number[] {
   if (versionId === NULL_VERSION_ID)
     return current.nullSequence === 0 ? [] : [current.nullSequence];
@@ -146,7 +145,7 @@ export function possibleSequences(versionId: string, current: StoredVersion): re
   if (parts === null) return [];
   const middle = sequenceOf(parts);
   const isNewer = middle - HALF_POSITION >= current.head.sequence;
-  // Anybody can make up an id, with any time.
+  // A client can send a made-up version id, so its encoded time may be out of range.
   if (isNewer || middle < SEQUENCE_MIN) return [];
   return [middle, ...OTHER_SEQUENCES.map((offset) => middle + offset)];
 }

@@ -28,7 +28,7 @@ export class VersionSkipList {
     this.#records = records;
   }
 
-  /** Returns the closest indexed sequence above `sequence`, or `START` if there is none. */
+  /** Returns the lowest version sequence in the skip list above `sequence`; `START` if none. */
   above(at: AddressedKey, sequence: number): number {
     return this.#path(at, sequence)[0] ?? START;
   }
@@ -81,8 +81,8 @@ function linkKey({ address }: AddressedKey, level: number, sequence: number): Bu
 }
 
 /**
- * Returns a version's skip list height. Tenants choose their replicas' sequences, but cannot choose
- * the heights, because the hash includes the random bucket id.
+ * Derives a version's skip list height from a hash. The hash includes the random bucket id, so a
+ * tenant that chooses the sequence numbers of replicas cannot unbalance the list.
  */
 function heightOf(at: AddressedKey, sequence: number): number {
   const bits = hash('sha256', linkKey(at, 0, sequence), 'buffer').readUInt32BE();

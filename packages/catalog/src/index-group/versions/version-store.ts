@@ -15,7 +15,7 @@ import { VersionSkipList } from './version-skip-list';
 
 /** Versions that a search walks linearly before it consults the skip list. */
 const PASSED_BEFORE_SKIP_LIST = 8;
-/** Limit of a linear search. A longer run without a skip list node has probability 2^-47. */
+/** Most versions that a search walks linearly. Skip list gaps exceed it with probability 2^-47. */
 const PASSED_MAX = 512;
 
 /** Identifies an S3 object. `address` is its encoding, shared by the KV keys of its records. */
@@ -91,8 +91,8 @@ export class VersionStore {
   }
 
   /**
-   * Returns a sequence for a replicated version: its default, `middle`, or a nearby one if versions
-   * from other regions collide with it (O3). Null when none is free.
+   * Picks the sequence number that orders a replicated version among its key's versions: `middle`,
+   * or a nearby number if another region wrote at the same position (O3). Null if none is free.
    *
    * @throws StoreError PRECONDITION_FAILED when too many versions are newer
    */
@@ -157,7 +157,7 @@ export class VersionStore {
     if (isBelowCurrent || isNull) this.#putCurrent(at, { ...current, olderSequence, nullSequence });
   }
 
-  /** Returns the oldest of the versions that are newer than a replica with this sequence. */
+  /** Returns the oldest version above `sequence`. A replicated version is inserted below it. */
   #newerThan(at: KeyAddress, current: StoredVersion, sequence: number): StoredVersion {
     let newer = current;
     for (let passed = 1; passed <= PASSED_MAX; passed += 1) {

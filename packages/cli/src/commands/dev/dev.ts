@@ -107,7 +107,6 @@ export function devCommand(context: CliContext): CliCommand {
   return command;
 }
 
-/** Adds the options for the number of zones, nodes, index groups and workers. */
 function addLayoutOptions(command: CliCommand): CliCommand {
   return command
     .option(

@@ -11,7 +11,6 @@ const NODES_IN_PARALLEL = 8;
 const SPACE_TIMEOUT_MS = 15_000;
 const TIMEOUT_MS = 60_000;
 
-/** What a disk reports about its space for backups. */
 export interface BackupSpace {
   readonly diskId: string;
   /** Total size of the backups on the disk. */

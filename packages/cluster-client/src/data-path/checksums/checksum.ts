@@ -12,7 +12,7 @@ import { openXxHash } from './xx-hash';
 const LANE_BYTES_MIN = 256 * 1024;
 
 let lanes: Md5Lanes | undefined;
-/** The newest unfinished MD5 of a large body. While it is set, a new upload overlaps another. */
+/** The newest unfinished MD5 of a large body. If set, further uploads use multi-buffer SIMD. */
 let latest: Digest | null = null;
 
 interface Digest {

@@ -103,7 +103,7 @@ export class Md5Lanes {
     return Buffer.from(stream.state.buffer);
   }
 
-  /** Hashes some bytes of `urgent` and of the streams with the longest queues. */
+  /** Advances one MD5 stream per SIMD lane: `urgent`, and those with the most queued bytes. */
   #hashBatch(urgent?: Stream): void {
     const need = (stream: Stream): number => (stream === urgent ? Infinity : stream.queuedBytes);
     const waiting = this.#waiting.sort((a, b) => need(b) - need(a));

@@ -43,7 +43,7 @@ interface Run {
  */
 class SharedHasher {
   readonly #hasher: IHasher;
-  /** The hash whose state is in the instance. */
+  /** The hash whose state is currently loaded in the shared WASM instance. */
   #current: Run | null = null;
 
   constructor(hasher: IHasher) {

@@ -11,7 +11,7 @@ import type { BlobWrite } from './choose-group';
 import { parityBytes, StripeWriter } from './stripe-writer';
 import type { ChosenGroup, Stripe, WrittenBlob } from './stripe-writer';
 
-/** Zeroes after the data, so that the last stripe of any profile can be cut from the buffer. */
+/** Zero padding after a buffered body, enough to complete the last stripe of any profile. */
 const PADDING_BYTES = SHARDS_MAX * VECTOR_BYTES;
 const ATTEMPTS_MAX = 4;
 

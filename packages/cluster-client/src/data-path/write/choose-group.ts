@@ -83,7 +83,7 @@ export function requireHealthyGroup(map: ClusterMap, kind: GroupKind, spread?: S
   });
 }
 
-/** The cluster map; null when it is too stale for writes, as it may list an abandoned zone. */
+/** Returns the cluster map, or null if it is so stale that writes could go to a retired zone. */
 function freshMap({ view }: DataPathContext, { storageClass }: BlobWrite): ClusterMap | null {
   if (view.ageMs() > WATCH_AGE_MAX_MS) return null;
   try {

@@ -124,7 +124,7 @@ class StreamedWrite {
     await this.#discard(this.#pipeline);
   }
 
-  /** Completes the current stripe, moves to another placement group, and pushes the rest (M3). */
+  /** Fills the current stripe, moves the write to a new placement group, and continues (M3). */
   async #pushAcrossMove(chunk: Uint8Array): Promise<void> {
     const { stripeFreeBytes } = this.#pipeline;
     await this.#pipeline.push(chunk.subarray(0, stripeFreeBytes));

@@ -4,7 +4,7 @@ import type { BodyMemory } from '../body-memory';
 import type { WriteOptions } from '../data-path';
 import type { Allocation, StripePool } from '../stripe-pool';
 
-/** The memory in which a streamed upload collects one stripe after the other (B1 of `BodyMemory`). */
+/** The buffer that a streamed upload reuses for each stripe, and holds until it ends (B1). */
 export class StripeBuffer {
   readonly #pool: StripePool;
   readonly #sender: string | undefined;

@@ -54,7 +54,7 @@ export interface ChosenGroup {
 export interface WrittenBlob {
   readonly blob: BlobRef;
   readonly missing: readonly number[];
-  /** The map version with which the locations of the durable shards were checked. */
+  /** The version of the cluster map against which the shards' placement was validated. */
   readonly mapVersion: number;
 }
 
@@ -73,21 +73,20 @@ export interface Stripe {
 }
 
 /**
- * One attempt to store one blob in one group. The shards are written in parallel.
+ * One attempt to store one blob in one placement group. The shards are written in parallel.
  *
- * W1: it succeeds only when the acknowledged shards can still be decoded after the loss of any one
- *     zone.
- * W2: it fails at once when the shards that have not failed cannot reach W1 any more. A streamed
- *     body exists nowhere else, so its writer goes on while k shards are left: see `salvage`.
- * W3: it does not wait for a shard whose node the leader has marked down. A frozen node does not
- *     reset its connections, and the timeouts are longer than the leader needs to open groups
- *     without it. A short stall is enough to be marked down, and a node that stops waits for its
- *     uploads. So a streamed write drops only a shard that keeps it waiting, never its last k.
- * W4: a shard does not count when its slot has moved to another disk meanwhile, because readers
- *     look for it there. A shard whose slot is moving is reported as missing, because the move may
- *     have copied the slot before the shard was there. For the same reason no shard counts in a
- *     group that is being emptied. The result names the map version of this check, so that the
- *     commit is refused when the map did not know of a move.
+ * W1: it succeeds only if the acknowledged shards can be decoded after the loss of any one zone.
+ * W2: it fails as soon as the remaining shards cannot satisfy W1. But a streamed body cannot be
+ * read again, so its write continues while k shards are left: see `salvage`.
+ * W3: it does not wait for a node that is marked down, since a frozen node resets no connections
+ * and a timeout takes longer than opening new placement groups. But such a node may only have
+ * stalled briefly, or be finishing its uploads before shutdown. So a streamed write drops a shard
+ * only if that shard blocks it, and always keeps k.
+ * W4: a shard does not count if its shard slot was reassigned meanwhile, because readers look on
+ * the new disk. A shard whose slot is in backfill is reported as missing, because the backfill may
+ * have missed it. For the same reason no shard counts in a placement group that is being emptied.
+ * The result has the map version of this check, so that the commit is refused if that map predates
+ * a backfill.
  */
 export class StripeWriter {
   readonly blob: BlobRef;
@@ -281,7 +280,7 @@ export class StripeWriter {
       };
       const onBug = (error: unknown): void => {
         throwDeferred(clock, error);
-        // Ending early is safe: `finish` counts only the acknowledgements that have arrived.
+        // Stop waiting for shards. This is safe, as `finish` counts only acknowledged ones.
         end();
       };
       this.#onFailure = end;
@@ -399,8 +398,8 @@ export class StripeWriter {
 }
 
 /**
- * The size of the I/O buffer for sending `shardBytes` to each shard. Copies need no parity, but are
- * charged all the same, because these buffers bound the writes that are queued at the disks.
+ * The I/O buffer size for the parity of a write of `shardBytes` per shard. Replicated blobs have no
+ * parity but reserve a buffer too, because the buffer pool limits the writes queued at the disks.
  */
 export function parityBytes({ m }: PlacementGroup['profile'], shardBytes: number): number {
   return Math.max(1, m) * Math.max(1, shardBytes);

@@ -9,7 +9,7 @@ import { pkcs11Driver, pkcs11Schema } from './pkcs11-driver';
 import { vaultDriver, vaultSchema } from './vault-driver';
 
 const SHARED = {
-  /** The key that protects SSE-S3 and `alias/aws/s3`. Default: they stay in the keyring. */
+  /** The key server's key for SSE-S3 and `alias/aws/s3`. Default: use the built-in keyring. */
   defaultKey: z.string().min(1).optional(),
   /** How long cached keys keep working while the key server is unreachable. */
   cacheSeconds: z.number().min(0).max(86_400).default(300),

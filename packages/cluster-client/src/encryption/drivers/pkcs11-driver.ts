@@ -10,7 +10,7 @@ export const pkcs11Schema = z.strictObject({
   driver: z.literal('pkcs11'),
   /** Path of the vendor's library. */
   module: z.string(),
-  /** Label of the token. */
+  /** Label of the PKCS #11 token that holds the keys. */
   token: z.string(),
   pin: secretSchema,
 });
@@ -72,7 +72,7 @@ class Pkcs11Driver implements KeyDriver {
       const isNew = this.#session === undefined;
       const session = (this.#session ??= await logIn(call, this.#config));
       const key = await findKey(call, session, label);
-      // Only a new session proves that the key is absent: an old one's token may be unplugged.
+      // A reused session also finds no key if its token was unplugged, so trust only a new one.
       if (key === null)
         throw isNew ? keyNotFound(label) : new Error(`no key ${label} in this session`);
       const parameter = {

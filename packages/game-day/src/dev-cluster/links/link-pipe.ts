@@ -93,7 +93,7 @@ export class LinkPipe {
     if (this.#packets.length === 1) this.deliver();
   }
 
-  /** Queues the connection's end or reset. Only the first call counts; `close` follows `end`. */
+  /** Queues the connection's end or reset for delivery. Calls after the first are ignored. */
   #takeEnd(kind: 'end' | 'reset'): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

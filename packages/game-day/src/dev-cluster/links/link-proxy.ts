@@ -66,7 +66,6 @@ function join(client: Socket, proxy: TcpProxy, options: LinkProxyOptions): void 
     const pipe = (source: Socket, target: Socket, rule: () => LinkRule): void => {
       const direction = new LinkPipe({ from: source, to: target, rule, clock, random });
       const stop = rules.onChange(() => direction.deliver());
-      // Nothing can be delivered to a closed socket.
       target.once('close', stop);
     };
     pipe(client, upstream, () => rules.ruleOf(from, to));

@@ -52,7 +52,7 @@ export abstract class RegionLinks {
     await this.apply?.();
   }
 
-  /** Removes all rules. */
+  /** Removes all injected network faults. */
   async heal(): Promise<void> {
     this.rules.clear();
     await this.apply?.();

@@ -90,7 +90,7 @@ export class WireConnection {
   readonly #socket: Socket;
   readonly #options: WireOptions;
   #phase: Phase = { kind: 'idle' };
-  /** A body whose headers are parsed, and which may bypass the HTTP parser from the next read. */
+  /** A request body that may bypass Node's HTTP parser, starting with the next socket read. */
   #candidate: WireBody | null = null;
   #isStopped = false;
   /** The current body's read buffer, held until the response is sent. */
@@ -134,7 +134,7 @@ export class WireConnection {
     if (begun !== undefined) http.deliver(begun);
   }
 
-  /** Closes the connection if it waits for a request after a body that bypassed the parser. */
+  /** Closes the connection if it is idle without an HTTP parser, as it is after a large upload. */
   closeIfIdle(): void {
     if (this.#phase.kind === 'idle') this.#socket.destroy();
   }
@@ -250,15 +250,14 @@ export class WireConnection {
     const http = new HttpConnection(this, this.#socket);
     this.#options.boundary.guardEvents(http, () => this.#socket.destroy());
     this.#phase = { kind: 'http', http };
-    // Clear the keep-alive timeout.
     http.setTimeout(0);
     this.#options.serve(http);
     return http;
   }
 
   /**
-   * Makes the pending request body bypass the HTTP parser. Returns whether to keep reading, or null
-   * if no body can. Call it only after a socket read, so that the next uses the body's buffer.
+   * Routes the pending request body around the HTTP parser. Returns whether to keep reading, or
+   * null if no body qualifies. Call only right after a socket read, as it switches the read buffer.
    */
   #bypassParser(): boolean | null {
     const body = this.#candidate;
@@ -295,7 +294,7 @@ export class WireConnection {
       }
       if (http.hasCompleteRequest) this.#probe(http);
       http.push(null);
-      // Node pauses `http` while a body is unread. It is empty, so resume it to emit `end`.
+      // Node paused `http` for the unread body. It buffers nothing, so resume it to emit `end`.
       if (phase.kind === 'body') http.resume();
     });
   }
@@ -315,13 +314,13 @@ export class HttpConnection extends Duplex {
   #isRetired = false;
   /** The most recent response, while it is unfinished. */
   #response: ServerResponse | null = null;
-  /** The bytes of a head that has not arrived completely. Most heads arrive in one piece. */
+  /** The request line and headers received so far, while they are incomplete. */
   #head: Buffer | null = null;
 
   constructor(wire: WireConnection, socket: Socket) {
     super({
       allowHalfOpen: true,
-      // Pass heads on as strings instead of converting them to buffers.
+      // Pass response headers to the socket as strings, without converting them to buffers.
       decodeStrings: false,
       readableHighWaterMark: STREAM_BUFFER_BYTES,
       writableHighWaterMark: STREAM_BUFFER_BYTES,
@@ -414,17 +413,17 @@ export class HttpConnection extends Duplex {
     return true;
   }
 
-  /** Ends this connection for Node's HTTP server, but keeps the socket open. */
+  /** Destroys the stream that Node's HTTP server sees, but keeps the underlying socket open. */
   retire(): void {
     this.#isRetired = true;
     this.destroy();
   }
 
-  /** Like `push`, but gives the bytes directly to a waiting parser, to save the stream's queue. */
+  /** Like `push`, but bypasses the stream's buffer when the HTTP parser is ready for the bytes. */
   deliver(bytes: Buffer): boolean {
     if (this.readableFlowing !== true || this.readableLength > 0) return this.push(bytes);
     this.emit('data', bytes);
-    // The parser has emitted a request if its head is complete.
+    // Until the request head is complete, keep its bytes so that `repair` can reparse them.
     if (this.#response === null) {
       this.#head = this.#head === null ? bytes : Buffer.concat([this.#head, bytes]);
     }
@@ -435,7 +434,7 @@ export class HttpConnection extends Duplex {
     this.wire.resumeReading();
   }
 
-  // Cork the real socket, but count corks on this stream, where `ServerResponse.end` resets them.
+  // Cork the real socket, but keep the cork count on this stream: `ServerResponse.end` resets it.
 
   override cork(): void {
     if (this.writableCorked === 0) this.#socket.cork();
@@ -459,7 +458,6 @@ export class HttpConnection extends Duplex {
     return super.write(chunk, name ?? 'utf8', onWritten);
   }
 
-  /** Writes the chunk that was passed to `end`. */
   override _write(
     chunk: string | Uint8Array,
     encoding: BufferEncoding,
@@ -550,7 +548,6 @@ export function bodyStreamOf(
   const body = new WireBody(request, sizeBytes, () => wire.resumeReading());
   wire.announce(body);
   response.once('finish', () => {
-    // A connection that is ending serves no other request.
     if (connection.destroyed || connection.writableEnded) return;
     if (!wire.endBody(body)) connection.destroy();
   });

@@ -5,7 +5,7 @@ import type { ByteSink } from '@azimuth/common';
 const SMALL_WRITE_BYTES = 64 * 1024;
 const LARGE_WRITERS_MAX = 32;
 
-/** The TLS sockets in this process that are allowed large writes. */
+/** The TLS sockets in this process that may write more than `SMALL_WRITE_BYTES` at once. */
 const largeWriters = new Set<Socket>();
 
 /**

@@ -124,7 +124,7 @@ export class OpenConnections {
     return false;
   }
 
-  /** Chooses a connection to evict in favour of an address with `ownCount` connections. */
+  /** Chooses a connection to close, to admit one from an IP address that has `ownCount` open. */
   #victimFor(ownCount: number): OpenConnection | undefined {
     let [largest, most] = ['', 0];
     for (const [source, count] of this.#countBySource.held) {

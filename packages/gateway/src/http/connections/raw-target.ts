@@ -11,8 +11,8 @@ export interface ParserError extends Error {
 const LINE_FEED = 0x0a;
 const RAW_BYTES = /[\u0080-\u00ff]/g;
 /**
- * Finds the start of the request line whose target the parser rejected. It may directly follow
- * another request's body. No other method that Node knows has one of these as a suffix.
+ * Matches the start of a request line, up to the invalid byte in its target. It is not anchored to
+ * a line start, since a body may precede it. No other method that Node knows ends in one of these.
  */
 const BEGINNING = /(?:GET|HEAD|PUT|POST|DELETE|OPTIONS) +[^ ]*$/;
 

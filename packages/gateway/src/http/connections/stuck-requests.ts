@@ -38,7 +38,7 @@ export function keepEndingStuckRequests(
     for (const server of servers) server.closeIdle();
   };
   const wait = (): void => {
-    // When idle, wake with the other periodic timers: no new request can be stuck before then.
+    // With no requests in flight, save wakeups by waiting for the shared tick of periodic timers.
     const delayMs = pipeline.requestsInFlight > 0 ? INTERVAL_MS : untilBeatMs(clock);
     const dueMs = clock.monotonicMs() + delayMs;
     cancel = clock.schedule(delayMs, () => {

@@ -51,15 +51,15 @@ export class WireBody extends EventEmitter {
     return this.#isFlowing && this.#pending === null;
   }
 
-  /** Bytes that the socket must still deliver, once the body has left the parser. */
+  /** Body bytes still to be read from the socket. Valid after `bypassParser`. */
   get missingBytes(): number {
     return this.#bytesLeft - (this.#pending?.length ?? 0);
   }
 
   /**
-   * Takes the body out of the parser. From now on, `take` receives the bytes. Call it when the
-   * parser has passed on all bytes that it was given. Returns false when the parser already has the
-   * whole body, or the request is destroyed.
+   * Stops reading the body through Node's HTTP parser: further socket bytes must go to `take`. Call
+   * it when the parser has emitted all its input. Returns false if the parser already has the whole
+   * body, or the request is destroyed.
    */
   bypassParser(): boolean {
     assert(this.#isInParser, 'a body leaves the parser once');
@@ -81,7 +81,6 @@ export class WireBody extends EventEmitter {
     else this.#pending = Buffer.concat([this.#pending ?? NO_BYTES, bytes]);
   }
 
-  /** Emits the pending bytes, unless the body is paused. */
   emitPending(): void {
     const pending = this.#pending;
     if (pending === null || !this.#isFlowing) return;

@@ -25,7 +25,7 @@ import { meteredMetadata } from '../witnessed-metadata';
 import type { Congestion } from './congestion';
 import type { Charges, RateLimits } from './rate-limits';
 
-/** Of the permits that others do not hold, the most for anonymous clients and for one account. */
+/** Anonymous clients together may take this fraction of the permits that nobody else holds. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
 /** Extra request permits for the control plane, as a fraction of `requestsInFlightMax`. */
@@ -37,13 +37,13 @@ const AWAITED_BODY_MS_MAX = 20_000;
 /** How many requests run concurrently while the gateway's thread is congested. */
 const CPU_PERMITS = 16;
 const CPU_SHARE_MAX = 1 / 4;
-/** Concurrency permits that a listing takes on a contended CPU: a page costs many requests. */
+/** CPU permits that one listing takes, because it costs as much CPU as many ordinary requests. */
 const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
 /** How long a request counts against the CPU concurrency limit. A slower one is not CPU-bound. */
 const CPU_PERMIT_MS_MAX = 5_000;
-/** Writes above this size leave the CPU concurrency limit, as they mostly wait for the client. */
+/** Larger writes release their CPU permit early, because they mostly wait for the client. */
 const SHORT_WRITE_BYTES_MAX = 128 * 1024;
-/** Smallest read under the download concurrency limit. Below it, the socket uses more memory. */
+/** Smaller reads bypass the download concurrency limit: they use less memory than their socket. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
 /** Bytes that a transfer moves between yields to other accounts. TLS delivers 16 KiB chunks. */
 const BYTES_PER_STEP = 48 * 1024;
@@ -76,7 +76,7 @@ export class AdmissionControl {
   readonly control: FairSemaphore;
   readonly scheduler: ThreadScheduler;
   readonly downloads: FairSemaphore;
-  /** Limits running requests while accounts compete for CPU. Admission bounds its queue. */
+  /** Limits running requests while accounts compete for CPU. Only admitted requests queue here. */
   readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
    * Bounds the bodies being read without an authenticated sender: POST forms, IAM and STS requests,
@@ -153,7 +153,7 @@ export class AdmissionTicket {
     this.#signal = signal;
   }
 
-  /** The client identity that this request counts under when permits, CPU and memory are shared. */
+  /** The client identity that is charged for this request's fair share of CPU and memory. */
   get sender(): string {
     return this.#sender ?? ANONYMOUS_SENDER;
   }
@@ -288,7 +288,10 @@ export class AdmissionTicket {
     return { ...context, dataPath: metered, metadata, onCopySource };
   }
 
-  /** Returns a queue timeout for the first transfer only, so no request is rejected midway. */
+  /**
+   * Returns the memory wait timeout. Only a request's first transfer has one, so that overload
+   * never fails a request midway.
+   */
   #beginTransfer(): QueueTimeout | undefined {
     if (this.#hasTransferred) return undefined;
     this.#hasTransferred = true;
@@ -302,8 +305,8 @@ export class AdmissionTicket {
       passedBytes += chunk.length;
       if (passedBytes < BYTES_PER_STEP) return sink(chunk, hasMore);
       passedBytes = 0;
-      // Yield even with a single sender. Node accepts one connection per event loop iteration, so
-      // long iterations would keep others out. Each disk operation needs an iteration too.
+      // Under load, yield to the event loop even if only one client is active. Node accepts one
+      // connection per iteration, so long iterations would delay new clients, and disk I/O too.
       const isCongested = congestion.load.isBusy();
       const step = isCongested ? this.#admission.takeStep('chunk', this.sender) : undefined;
       return step?.then(() => sink(chunk, hasMore)) ?? sink(chunk, hasMore);

@@ -10,7 +10,6 @@ const LISTENERS_SHARE_MAX = 1 / 4;
 export interface Listener {
   /** The client identity whose account this event stream counts against. */
   readonly sender: string;
-  /** Aborts the listener's request. */
   readonly abort: AbortController;
   /** Re-authorizes the listener's request, and rejects if it would now be denied. */
   readonly requireAccess: () => Promise<void>;

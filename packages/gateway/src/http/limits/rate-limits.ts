@@ -47,7 +47,7 @@ interface Budget {
   readonly bytes: TokenBucket;
 }
 
-/** The rate limits that a request counts against, each with the tokens (in ms) it must leave. */
+/** The rate limits that a request counts against, each with its sender's `RESERVE_MS`. */
 export type Charges = Map<Budget, number>;
 
 export interface RateLimitsOptions {
@@ -62,7 +62,7 @@ export class RateLimits {
   readonly #options: RateLimitsOptions;
   /** Token buckets by canonical account id or bucket id. Only operator-set limits add entries. */
   readonly #budgets = new Map<string, Budget>();
-  /** When each throttled user's or role's lower priority ends (invariant L5), earliest first. */
+  /** Until when each recently throttled user or role has a smaller burst (L5), earliest first. */
   readonly #penalties = new Map<string, number>();
   readonly #demand: Demand;
   readonly #refused: Counter<'scope' | 'name' | 'limit'>;
@@ -79,8 +79,8 @@ export class RateLimits {
   }
 
   /**
-   * Counts a request for its sender or, with a bucket, for that bucket and its owner. Adds the
-   * budgets to `charges`; a budget that is there already is not charged again.
+   * Charges a request to the rate limits of `bucket` and its owner or, without a bucket, of the
+   * sender. `charges` records which limits the request has paid, so that none is charged twice.
    *
    * @throws StoreError OVERLOADED above a limit. This call has then charged nothing.
    */
@@ -115,7 +115,7 @@ export class RateLimits {
 
   #charge(budgets: readonly Budget[], reserveMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    // Claim this worker's share first, so that rejected requests count as demand too.
+    // Claim this worker's share of each rate before checking it, so rejected requests count too.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
       if (budget.requests.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');

@@ -7,7 +7,6 @@ import type { AclOwners, AclResource, CannedAcl } from './canned-acl';
 import { resolveGrantee } from './grantee';
 import type { GranteeNaming } from './grantee';
 
-/** Maximum number of grants in one access control list. */
 export const GRANTS_MAX = 100;
 
 /** The ACL requested in headers: a canned ACL or explicit grants. */

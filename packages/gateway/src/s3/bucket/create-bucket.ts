@@ -62,7 +62,7 @@ async function requireCreation(
   if (tags !== null) await access.require('s3:TagResource', target, conditions);
 }
 
-/** Handles CreateBucket for an existing bucket. Only the owner can succeed, where AWS allows it. */
+/** Handles CreateBucket for an existing bucket: as on AWS, its owner may succeed in us-east-1. */
 async function acceptExisting(
   name: string,
   tags: ObjectTags | null,
@@ -75,8 +75,8 @@ async function acceptExisting(
   if (existing.owner !== principal.canonicalId) {
     throw new S3Error('BucketAlreadyExists', { BucketName: name });
   }
-  // In us-east-1, AWS returns success to the owner, and clients rely on it. But success must not
-  // imply that a requested Object Lock or tags were applied.
+  // In us-east-1, recreating your own bucket succeeds on AWS, and clients rely on it. Still fail if
+  // the request asks for Object Lock or tags that would not be applied.
   const lacksLock = requestsBucketLock(headers) && objectLockOf(existing) === null;
   if (context.region !== 'us-east-1' || lacksLock || Object.keys(tags ?? NO_TAGS).length > 0) {
     throw new S3Error('BucketAlreadyOwnedByYou', { BucketName: name });

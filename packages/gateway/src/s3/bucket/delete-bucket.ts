@@ -84,7 +84,7 @@ async function rollBack(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
-/** True if the bucket keeps deleted versions for recovery, but has none. Block writes first. */
+/** True if the bucket has a recovery window with no versions in it. Call after fencing writes. */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
   const { settings } = context.view.map();
   if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)
@@ -108,7 +108,7 @@ async function remove(
     });
   } catch (error) {
     if (!hasCode(error, 'INVALID_ARGUMENT')) throw error;
-    // A concurrent DeleteBucket shared our deletion mark, found an object, and cleared the mark.
+    // A concurrent DeleteBucket found an object, and cancelled the deletion for both requests.
     await rollBack(bucket, mark, context);
     throw notEmpty(bucket, true);
   }

@@ -93,7 +93,6 @@ async function ownBuckets(
   const { prefix, limit, seesAll } = start;
   const own: BucketRecord[] = [];
   let after = start.after;
-  // Read one more than the limit, to know whether more buckets follow.
   while (own.length <= limit) {
     const args = { after, prefix, limit: PAGE_LENGTH };
     const page = await context.metadata.queryRoot('ListBuckets', args, { signal: request.signal });

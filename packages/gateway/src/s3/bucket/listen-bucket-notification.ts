@@ -10,7 +10,7 @@ import type { S3Request } from '../request';
 /** Longest interval between pings, which also detect disconnects and revoked access. */
 const PING_SECONDS_MAX = 10;
 const PING = '{"Records":null}\n';
-/** Events that `mc mirror --watch` requests. As in MinIO, a bucket's stream never has them. */
+/** Event types that are accepted, for `mc mirror --watch`, but never sent. MinIO does the same. */
 const BUCKET_EVENTS = ['s3:BucketCreated:*', 's3:BucketRemoved:*'];
 
 /**

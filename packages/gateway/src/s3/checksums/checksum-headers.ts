@@ -60,7 +60,6 @@ export function checksumResponseHeaders(checksum: StoredChecksum | null): Record
   };
 }
 
-/** The digests that the client sent for the body. */
 export interface ExpectedDigests {
   readonly contentMd5: Buffer | null;
   readonly checksum: {

@@ -13,7 +13,6 @@ import type { S3Request } from '../request';
 import { readDocument } from '../request-document';
 import type { Integrity } from '../request-document';
 
-/** Size limit of a configuration in a request. */
 export const CONFIGURATION_BYTES_MAX = 64 * 1024;
 
 /** Describes how to read a singleton bucket configuration, such as CORS. */

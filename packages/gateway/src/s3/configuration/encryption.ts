@@ -74,7 +74,6 @@ export const ENCRYPTION_OPERATIONS = configurationOperations({
   render: renderEncryption,
   parse: parseEncryption,
 
-  // Report the SSE-S3 default (E-1) only if this gateway really encrypts by default.
   absent(bucket, { encryptByDefault }) {
     if (encryptByDefault) return renderEncryption(encryptionOf(bucket));
     throw new S3Error('ServerSideEncryptionConfigurationNotFoundError', {

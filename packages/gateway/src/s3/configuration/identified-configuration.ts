@@ -43,7 +43,7 @@ interface IdentifiedKind {
   ) => void | Promise<void>;
 }
 
-/** The operations on a kind of configuration: Get, Put, Delete and List. */
+/** Builds Get, Put, Delete and List for a kind of bucket configuration that is keyed by id. */
 export function identifiedOperations(kind: IdentifiedKind): readonly Operation[] {
   return [getIdentified(kind), putIdentified(kind), deleteIdentified(kind), listIdentified(kind)];
 }

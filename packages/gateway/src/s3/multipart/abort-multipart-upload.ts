@@ -15,7 +15,7 @@ export const abortMultipartUpload: Operation = {
     const { signal } = request;
     const isAborted =
       isUploadId(uploadId) && (await abortUpload(location, uploadId, context, { signal }));
-    // MinIO's abort is idempotent. @tus/s3-store 2.1 aborts a completed upload to delete its file.
+    // In MinIO mode, aborting an unknown upload succeeds. @tus/s3-store 2.1 relies on that.
     if (!isAborted && context.minioCompatibility !== true) throw noSuchUpload(uploadId);
     return { status: 204 };
   },

@@ -14,8 +14,8 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
 /**
- * How many deterministic upload ids are tried for a replica before a random one is used. An id is
- * unusable for a day after its upload was completed or aborted.
+ * How many deterministic ids are tried for a replicated version's multipart upload before a random
+ * one is used. An id is unusable for a day after its upload was completed or aborted.
  */
 const ENDED_UPLOADS_MAX = 16;
 

@@ -34,7 +34,6 @@ import type { S3Request } from '../request';
 import { uploadIdOf } from '../upload-id';
 import { parsePartNumber } from './part-number';
 
-/** An upload, in progress or completed, and the part of it that a request names. */
 interface FoundUpload extends FoundVersion {
   readonly isCompleted: boolean;
   readonly part: LocatedPart | null;
@@ -90,8 +89,8 @@ async function findUploadWithPart(
   const found = await context.metadata.queryIndex(location.group, 'GetPart', args, { signal });
   if (found === null) return null;
   if (found.status === 'open') {
-    // An SSE-C replica may arrive as one ciphertext cut into parts. Hide such a part, because it
-    // cannot be decrypted alone.
+    // Replication may upload an SSE-C object as one ciphertext cut into parts. Hide those parts,
+    // because they cannot be decrypted individually.
     return openUpload(found.upload, found.upload.whole?.streams === undefined ? found.part : null);
   }
   const query = { versionId: found.versionId, withBody: true };

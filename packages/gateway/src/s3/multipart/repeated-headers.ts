@@ -62,7 +62,7 @@ const COMPARISONS: ReadonlyMap<string, Comparison> = new Map<string, Comparison>
   ['x-amz-checksum-type', (value, { checksumType }) => value.toUpperCase() === checksumType],
 ]);
 
-/** True when the request has a header that `requireOnlyRepeats` compares. */
+/** True if a header names an attribute that only CreateMultipartUpload can set, such as tags. */
 export function namesAttributes(headers: Headers): boolean {
   return [...COMPARISONS.keys()].some((name) => headers.has(name));
 }

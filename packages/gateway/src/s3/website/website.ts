@@ -21,7 +21,6 @@ import type { PageContext } from './website-page';
 export interface WebsiteObjects {
   /** Reads only the headers, and ignores the conditions of the request. */
   head(key: string): Promise<S3Response>;
-  /** Reads the requested object. Conditions and ranges apply. */
   read(key: string): Promise<S3Response>;
   /** Reads an object without conditions and ranges, for error documents. */
   readWhole(key: string): Promise<S3Response>;

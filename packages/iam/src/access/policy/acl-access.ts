@@ -7,7 +7,7 @@ export interface AclRule {
   /** The ACL that decides about the action: of the bucket or of the object. */
   readonly scope: 'bucket' | 'object';
   readonly permission: AclPermission;
-  /** The rule applies only to objects of the grantee. */
+  /** The ACL allows the action only on objects that the grantee owns. */
   readonly ownOnly?: true;
 }
 

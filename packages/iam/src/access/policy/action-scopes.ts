@@ -15,7 +15,7 @@ export function scopesOf(pattern: string): readonly ActionScope[] {
   const { starts, guards, all, positions, ends } = (bits ??= bitsOfNames());
   let reached = starts;
   for (const character of pattern) {
-    // The subtraction borrows from the guard bit, so `*` reaches every later position.
+    // `*` matches any length: in each name, the subtraction sets all bits from the lowest set one.
     if (character === '*') reached = (reached | (guards - reached)) & all;
     else reached = (reached & (positions.get(character) ?? 0n)) << 1n;
   }

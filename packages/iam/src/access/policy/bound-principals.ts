@@ -21,7 +21,6 @@ import type { PolicyPrincipal } from './policy-principal';
 export interface PrincipalIds {
   /** Returns `AIDA…`, `AROA…`, or `AROA…:name` for a session. Null when no identity has the ARN. */
   idOf(arn: string): string | null;
-  /** Returns the ARN for a unique id, or null if no identity has the id. */
   arnOf(id: string): string | null;
 }
 
@@ -88,10 +87,8 @@ export function hasKnownIdentities({ statements }: PolicyDocument, ids: Principa
 }
 
 /**
- * Returns the policy in its stored form, with ids. An ARN that no identity has stays, and the
- * caller must refuse such a policy.
- *
- * @param text a valid policy.
+ * Replaces the principal ARNs in a valid policy with unique ids, which is how it is stored. An
+ * unknown ARN is left unchanged, and the caller must reject such a policy.
  */
 export function bindPrincipals(text: string, ids: Pick<PrincipalIds, 'idOf'>): string {
   return replacePrincipals(text, (arn) => ids.idOf(arn));

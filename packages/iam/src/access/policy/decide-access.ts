@@ -3,7 +3,6 @@ import { evaluatePolicies, evaluatePolicy } from './evaluate-policy';
 import type { PolicyDocument } from './policy-document';
 import type { PrincipalMatch, PrincipalNames } from './policy-principal';
 
-/** All inputs of one authorization decision. */
 export interface AccessCase {
   readonly query: PolicyQuery & { readonly names: PrincipalNames };
   /** The caller's identity policies. Null for an account root and for anonymous callers. */
@@ -24,7 +23,7 @@ export interface AccessCase {
   readonly isBucketOwners: boolean;
   /** The caller initiated the target multipart upload, and so needs no policy for it (M-16). */
   readonly isInitiator: boolean;
-  /** The access that an ACL grants, or that an upload grants to the account of its initiator. */
+  /** Whether the caller gets access from an ACL, or because its account initiated the upload. */
   readonly grant: PrincipalMatch;
   /** True unless the ACL withholds from the target's owner the permission for this action. */
   readonly isOwnerGranted: boolean;

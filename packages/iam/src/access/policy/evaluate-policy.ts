@@ -17,7 +17,7 @@ export interface PolicyQuery {
   readonly context: VariableSource;
   /** The names by which a policy may refer to the caller. Null for policies without principals. */
   readonly names: PrincipalNames | null;
-  /** Cache of candidate statements, shared by queries that differ only in their target. */
+  /** Caches the statements that match caller and action, for queries on further resources. */
   readonly known?: OpenStatements;
 }
 

@@ -11,13 +11,11 @@ import { denyAll } from './policy-cache';
 import type { PolicyCache } from './policy-cache';
 import type { PolicyDocument } from './policy-document';
 
-/** The identity-based policies that apply to a caller. */
 export interface IdentityPolicies {
   /** Inline and attached policies of the user and the user's groups, or of the role. */
   readonly policies: readonly PolicyDocument[];
   /** The upper limit for all permissions. Null when there is no boundary. */
   readonly boundary: PolicyDocument | null;
-  /** ARN of a session's role. */
   readonly roleArn: string | null;
 }
 

@@ -189,7 +189,7 @@ export class PolicyAuthorizer implements Authorizer {
     });
   }
 
-  /** Maps a KMS key's policy and grants to the roles of a bucket policy and an ACL. */
+  /** For a KMS key, evaluates its key policy like a bucket policy and its grants like an ACL. */
   #rulesOfKey({ target: { kmsKey }, principal }: AccessRequest): Partial<AccessCase> | null {
     if (kmsKey === undefined) return null;
     const { policy, accountId, grant } = kmsKey;

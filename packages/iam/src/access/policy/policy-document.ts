@@ -25,11 +25,9 @@ export interface Statement {
   readonly action: PatternElement;
   /** The statement's resources. Null in trust policies, which apply to their role. */
   readonly resource: PatternElement | null;
-  /** The statement applies only if all of these conditions hold. */
   readonly conditions: readonly Condition[];
 }
 
-/** A parsed policy. It is checked and compiled, and never changes. */
 export interface PolicyDocument {
   readonly kind: PolicyKind;
   readonly version: '2008-10-17' | '2012-10-17';

@@ -24,7 +24,7 @@ export interface PolicyPattern {
   /** True if the pattern is `prefix` followed by a single `*`. */
   readonly isPrefix: boolean;
   readonly hasVariable: boolean;
-  /** The pattern split at each `*`. Null if matching needs no search, or there are variables. */
+  /** The pieces between the `*` wildcards. Null if `prefix` decides a match, or with variables. */
   readonly runs: readonly PatternRun[] | null;
 }
 

@@ -23,7 +23,7 @@ function isPublicStatement({ effect, principal, conditions }: Statement): boolea
   return !isForSome && !conditions.some(restricts);
 }
 
-/** Condition keys that limit the callers when their values are fixed. */
+/** Condition keys that make a statement non-public when it requires fixed values for them. */
 const EQUALITIES: ReadonlySet<string> = new Set([
   'aws:sourcearn',
   'aws:sourcevpc',
@@ -36,12 +36,12 @@ const EQUALITIES: ReadonlySet<string> = new Set([
   's3:dataaccesspointarn',
   's3:dataaccesspointaccount',
 ]);
-/** Condition keys with ARN values, in which only the account must be fixed. */
+/** ARN condition keys that make a policy non-public if the ARN's account has no wildcard. */
 const ACCOUNT_WIDE: ReadonlySet<string> = new Set(['s3:dataaccesspointarn', 'aws:sourcearn']);
 
 function restricts(condition: Condition): boolean {
   const { operator, quantifier, ifExists, key, values } = condition;
-  // These conditions also hold for requests without the key.
+  // These operators also match requests that lack the condition key, so access stays public.
   if (operator.isNegated || operator.kind === 'null' || ifExists || quantifier === 'all') {
     return false;
   }

@@ -34,12 +34,12 @@ export class SearchedText {
     }
   }
 
-  /** The 32-position comparisons made by all matches so far, as a measure of their cost. */
+  /** The cost of all matches so far, in bitmask operations. Each tests 32 text positions. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** True when the whole text consists of these runs, with any text between them. */
+  /** True if the whole text matches a pattern, given as the pieces between its `*` wildcards. */
   matches(runs: readonly PatternRun[]): boolean {
     const [first = [], ...others] = runs;
     const last = others.pop();
@@ -47,7 +47,7 @@ export class SearchedText {
     const end = this.#length - last.length;
     if (first.length > end || !this.#has(first, 0) || !this.#has(last, end)) return false;
     let at = first.length;
-    // Take the leftmost match, because it leaves the most text for the following runs.
+    // Match each piece between wildcards as early as possible, to leave the most text for the rest.
     for (const run of others) {
       const found = this.#find(run, at, end - run.length);
       if (found < 0) return false;
@@ -60,7 +60,7 @@ export class SearchedText {
     return this.#find(run, position, position) === position;
   }
 
-  /** Returns the first position in `from..to` at which the run starts, or -1. */
+  /** Returns the first text position in `from..to` where the pattern piece `run` matches, or -1. */
   #find(run: PatternRun, from: number, to: number): number {
     for (let at = from; at <= to; at += WORD_BITS) {
       let begins = -1;

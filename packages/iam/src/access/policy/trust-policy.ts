@@ -4,7 +4,6 @@ import { parsePolicyDocument } from './parse-policy';
 import type { VariableSource } from './policy-pattern';
 import type { PrincipalNames } from './policy-principal';
 
-/** A request to assume a role. */
 export interface TrustQuery {
   /** The STS action, such as `sts:AssumeRole` or `sts:AssumeRoleWithWebIdentity`. */
   readonly action: string;

@@ -51,7 +51,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // Unrelated metadata changes also replace the revocation map. Keep the cache if it stays empty.
+    // Unrelated changes also create a new revocation map. If both maps are empty, keep the cache.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
     if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];
@@ -80,7 +80,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
       try {
         return name !== undefined && lookup(...name) === null;
       } catch (error) {
-        // A StoreError means that the gateway cannot tell right now, not that the key is revoked.
+        // A StoreError is a temporary lookup failure. Any other error means invalid credentials.
         return !(error instanceof StoreError);
       }
     },

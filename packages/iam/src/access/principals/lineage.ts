@@ -6,10 +6,9 @@ import { hash } from 'node:crypto';
 
 import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/records';
 
-/** The revoked principals, by id. */
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
-/** How many of its oldest, and of its newest, ARNs and key ids a credential records per creator. */
+/** A lineage keeps this many of the oldest and of the newest ARNs and key ids of each creator. */
 const ALIASES_PER_END = 4;
 
 type Claims = Readonly<Record<string, string>>;
@@ -28,9 +27,9 @@ export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
 }
 
 /**
- * The entries that record a principal as the creator of a new credential. `generation` counts its
- * reinstatements, so what it creates while suspended is revoked too. Omit `revocations` for a
- * session from release 1.0.
+ * Returns the lineage entries that name a principal as the creator of a new credential. Its first
+ * `generation` revocations do not affect the credential; a suspension still in force does. Omit
+ * `revocations` for a session from release 1.0.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];
@@ -42,7 +41,7 @@ export function ownLineage(entityId: string, claims: Claims, revocations?: Revoc
   });
 }
 
-/** Adds ARNs and key ids to the user's or role's entry in `own`, but not to an OpenID subject's. */
+/** Sets the aliases (ARNs and key ids) of the first principal in `own`: the user or role. */
 export function withAliases(own: Lineage, aliases: readonly string[]): Lineage {
   return own.map((entry, at) => (at === 0 ? { ...entry, aliases } : entry));
 }

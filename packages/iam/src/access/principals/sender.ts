@@ -5,7 +5,7 @@ import type { BucketRecord } from '@azimuth/records';
 import { entityIdOf } from './principal';
 import type { Principal } from './principal';
 
-/** Sender id prefix for anonymous requests. The bucket owner's id follows. */
+/** Anonymous requests get their fair share under this prefix plus the bucket owner's id. */
 export const ANONYMOUS_SENDER = 'anonymous/';
 
 /**
@@ -34,7 +34,7 @@ export function controlSenderOf(principal: Principal): string {
   return credentialIn(`control/${canonicalId}${kind === 'root' ? '/root' : ''}`, principal);
 }
 
-/** A credential's fair-queuing id. Sessions share their user's or role's, so more gain nothing. */
+/** A credential's fair-queuing id. All sessions of a user or role count against one share. */
 function credentialIn(account: string, principal: Principal): string {
   const member = memberOf(account, principal.accessKeyId ?? entityIdOf(principal));
   return principal.kind === 'assumed-role' ? memberOf(member, principal.userId) : member;

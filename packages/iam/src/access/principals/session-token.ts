@@ -112,7 +112,7 @@ export function decryptSessionToken(
   const secret = Buffer.from(key.secret, 'base64');
   const plain = decryptBytes(secret, purposeOf(header, accessKeyId), bytes.subarray(HEADER_BYTES));
   if (plain === null) throw invalidToken();
-  // From here on, we know that a gateway of this cluster has written the content.
+  // Decryption has authenticated the token, so its content is safe to decompress and parse.
   const content = inflateRawSync(plain, { maxOutputLength: CONTENT_BYTES_MAX }).toString('utf8');
   const parsed = contentSchema.safeParse(JSON.parse(content));
   if (!parsed.success) throw invalidToken(parsed.error);

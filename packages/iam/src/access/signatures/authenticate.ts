@@ -56,7 +56,7 @@ export interface AuthenticatorOptions {
   readonly otherRegions?: ExpectedScope['otherRegions'];
   /** Accepts Signature Version 2 in the Authorization header. Off by default. */
   readonly allowsSignatureV2?: boolean;
-  /** Rejects Signature Version 2 in presigned URLs and POST forms. Off, as SDKs still use it. */
+  /** Rejects SigV2 in presigned URLs and POST forms. Default: false, as SDKs still use it there. */
   readonly refusesPresignedV2?: boolean;
 }
 
@@ -209,7 +209,7 @@ export class Authenticator {
     const expected: ExpectedScope = {
       service: S3_SERVICE,
       region: this.#region,
-      // Clients ask the default region where a bucket is, before they know any other region.
+      // Also accept the default region for GetBucketLocation: the client does not know ours yet.
       otherRegions: head.query.has('location') ? this.#defaultRegions : this.#otherRegions,
     };
     const { principal, signingKey } = this.#verify(head, signed, payloadHash, { expected, nowMs });
@@ -229,7 +229,7 @@ export class Authenticator {
     };
   }
 
-  /** Verifies the V4 signature of a request. No other code does this. */
+  /** Verifies a request's V4 signature, with its scope, time and signed headers. */
   #verify(
     head: RequestHead,
     signed: SignedRequest,
@@ -387,7 +387,7 @@ function requireSignature(
   }
   if (!key.isKeyKnown) throw unknownKey(signed.scope.accessKeyId);
   const text = stringToSign(signed.timestamp, scopeText(signed.scope), canonical);
-  // A script in an HTML object could otherwise read the HttpOnly cookies of this host.
+  // Redact cookies from the error, or a script in an HTML object could read HttpOnly cookies.
   const shown = canonical.replace(/^cookie:[^\n]*/gm, 'cookie:(hidden)');
   throw mismatch(signed.scope.accessKeyId, text, signed.signatureHex, {
     StringToSignBytes: hexBytes(text),

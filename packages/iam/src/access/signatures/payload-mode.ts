@@ -21,8 +21,8 @@ const MODES: ReadonlyMap<string, PayloadMode> = new Map<string, PayloadMode>([
 ]);
 
 /**
- * Only this function decides which body modes exist. It refuses everything that is not in the
- * table, also the ECDSA modes. Other stores were broken into through modes that nobody verified.
+ * Parses `x-amz-content-sha256`: a SHA-256 hash or one of `MODES`. Everything else is rejected,
+ * including the ECDSA modes, because accepting a mode that is not verified is a security hole.
  *
  * @throws S3Error InvalidArgument
  */

@@ -13,7 +13,6 @@ const TERMINAL = 'aws4_request';
  */
 const ANY_REGION = /^[ -~]{0,64}$/;
 
-/** The credential scope that a request must have. */
 export interface ExpectedScope {
   readonly service: string;
   readonly region: string;

@@ -16,7 +16,7 @@ export interface SignatureV2 {
   readonly accessKeyId: string;
   /** The HMAC-SHA1 signature in base64. */
   readonly signature: string;
-  /** Third line of the string to sign: a date, seconds, or nothing. */
+  /** The date in the string to sign: `Date`, a URL's `Expires`, or empty with `x-amz-date`. */
   readonly dateLine: string;
   /** When the request was signed. Null when the request has only an expiry time. */
   readonly timestampMs: number | null;

@@ -18,7 +18,7 @@ import {
 
 import { isLoopbackAddress } from '../sts/provider-address';
 
-/** Time limit for one document, from the connection to the last byte. */
+/** Timeout for fetching an OpenID provider's document, from connecting to the last byte. */
 const FETCH_TIMEOUT_MS = 5_000;
 const DOCUMENT_BYTES_MAX = 256 * 1024;
 
@@ -56,7 +56,7 @@ export const fetchProviderDocument: FetchProviderDocument = async (text, rules) 
     if (!isUntrusted(error) || rules.thumbprints.length === 0) throw error;
     const pinned = await pinnedCertificate(endpoint, rules.thumbprints, leftMs());
     if (pinned === null) throw error;
-    // Repeat all checks, with the pinned certificate instead of the authorities.
+    // Retry with full TLS verification, trusting the certificate that matches a thumbprint.
     return get(url, { ...endpoint, ca: pinned, allowPartialTrustChain: true }, leftMs());
   }
 };
@@ -101,7 +101,7 @@ async function get(
 ): Promise<unknown> {
   const { status, body } = await sendHttp(url, {
     headers: { host: url.host, accept: 'application/json', 'user-agent': 'azimuth' },
-    // A pooled connection may have been made under the rules of another account.
+    // Disable pooling: a reused connection may have passed only another account's checks.
     connection: { ...connection, agent: false },
     timeoutMs,
     responseBytesMax: DOCUMENT_BYTES_MAX,

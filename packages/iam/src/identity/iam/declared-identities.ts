@@ -18,7 +18,6 @@ import {
   USER_NAME,
 } from './iam-limits';
 
-/** The schema of an IAM name, with the length limit and the pattern of `rule`. */
 const name = (rule: typeof USER_NAME): z.ZodString =>
   z
     .string()
@@ -60,7 +59,6 @@ const keys = z
   .default([]);
 
 const policies = {
-  /** Inline policies by name. */
   policies: dictionaryOf(name(POLICY_NAME), document('identity')).default({}),
   /** ARNs of managed policies. */
   attachedPolicies: z.array(z.string()).default([]),
@@ -184,7 +182,7 @@ function invalid(reason: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', { identities: reason });
 }
 
-/** Requires that the groups of users exist, and the managed policies of the account too. */
+/** Throws if a declared identity refers to an IAM group or managed policy that does not exist. */
 function requireReferences({ accounts }: DeclaredIdentities): void {
   for (const each of accounts) {
     const groups = new Set(each.groups.map((one) => one.name.toLowerCase()));
@@ -204,7 +202,7 @@ function requireReferences({ accounts }: DeclaredIdentities): void {
   }
 }
 
-/** True for a declared or built-in policy. An API-created one may be gone by the next reload. */
+/** True if a policy is built in or in the identities file. The API could delete any other. */
 function isKnownPolicy(arn: string, { id, managedPolicies }: DeclaredAccount): boolean {
   if (builtInPolicies().some((policy) => policyArn(policy) === arn)) return true;
   return managedPolicies.some(

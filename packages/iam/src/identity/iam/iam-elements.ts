@@ -84,7 +84,7 @@ export function attachmentElements(arn: string, account: AccountIdentities): Chi
   ];
 }
 
-/** Policy documents are URL-encoded (RFC 3986) inside the XML. */
+/** Renders a policy document as an XML element, URL-encoded (RFC 3986) as IAM requires. */
 export function documentElement(name: string, document: string): XmlFragment {
   return textElement(name, encodeValue(document));
 }

@@ -47,7 +47,7 @@ export class IdentitiesFile {
     this.#schedule(0);
   }
 
-  /** True until the file was applied for the first time, or a few attempts have failed. */
+  /** True until the identities file is first applied, or `START_ATTEMPTS_MAX` attempts fail. */
   get isStarting(): boolean {
     return !this.#wasApplied && this.#failures < START_ATTEMPTS_MAX;
   }

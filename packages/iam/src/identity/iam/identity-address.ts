@@ -6,7 +6,7 @@ export type HolderRecord = IdentityRecords[HolderName];
 /** Every record that belongs to an account. */
 export type OwnedRecord = IdentityRecords[Exclude<IdentityKind, 'token-key'>];
 
-/** The word for a user, group or role in the API, with its name and its unique id. */
+/** Returns the kind, IAM entity type, name and unique id of a user, group or role. */
 export function describeHolder(holder: HolderRecord) {
   if ('userId' in holder)
     return { kind: 'user', entity: 'User', name: holder.userName, id: holder.userId } as const;

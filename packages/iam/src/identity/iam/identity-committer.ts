@@ -42,7 +42,7 @@ export class IdentityCommitter {
     signal: AbortSignal,
     sender = '',
   ): Promise<Plan> {
-    // A plan without changes does not have to wait.
+    // Skip the mutex if there is nothing to commit.
     const early = plan(this.view.identities());
     if (early.changes.length === 0) return early;
     return this.#mutex.run(async () => {

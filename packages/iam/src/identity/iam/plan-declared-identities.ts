@@ -16,7 +16,6 @@ import { newId } from './iam-action';
 import { addressOf } from './identity-address';
 import type { OwnedRecord } from './identity-address';
 
-/** Maximum identity changes in one CommitIdentities command. */
 export const CHANGES_PER_COMMIT_MAX = 1_000;
 
 export interface Sources {
@@ -26,7 +25,7 @@ export interface Sources {
   readonly rootKey: Buffer;
 }
 
-/** The records that the file declares, by kind and name. */
+/** The records that the identities file declares, by kind and name. */
 type Declared = Map<string, IdentityChange>;
 
 const idOfAddress = ({ kind, name }: Omit<IdentityChange, 'record'>): string => `${kind} ${name}`;
@@ -75,9 +74,7 @@ function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void 
   }
 }
 
-/**
- * Returns the ids that replaced names in a stored policy. Names without an identity are left out.
- */
+/** Maps each principal name in policy `declared` to the id that replaced it in `bound`, if any. */
 function boundNames(declared: string, bound: string): ReadonlyMap<string, string> {
   const ids = principalNames(bound);
   const pairs = principalNames(declared).map((name, index) => [name, ids[index] ?? name] as const);
@@ -93,8 +90,8 @@ function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange
     return record === null || (record.isDeclared && !isInFile(record));
   };
   const changes: IdentityChange[] = [];
-  // First remove what the API created for a declared user, group or role that is gone. Otherwise a
-  // successor with the same name would get it.
+  // If a user, group or role has left the identities file, remove the keys and memberships that the
+  // IAM API added to it. Otherwise a new identity with the same name would inherit them.
   for (const key of snapshot.list('access-key', '')) {
     if (key.userName === null || key.isDeclared) continue;
     const { accountId, userName, webIdentity } = key;

@@ -30,7 +30,7 @@ export class HolderKind<Kind extends HolderName> {
     this.limits = HOLDER_LIMITS[kind];
   }
 
-  /** Returns the ARN of a holder that may not exist. A request contains only its name. */
+  /** Returns the ARN for a user, group or role name. A nonexistent one gets the path `/`. */
   arnOf(account: AccountIdentities, name: string): string {
     const holder = account.get(this.kind, name);
     const storedName = holder === null ? name : describeHolder(holder).name;
@@ -60,7 +60,7 @@ export class HolderKind<Kind extends HolderName> {
     throw new QueryError('EntityAlreadyExists', `${this.entity} with name ${name} already exists.`);
   }
 
-  /** Returns the name of the holder that a call creates, and the fields that all kinds have. */
+  /** Validates the creation of a user, group or role. Returns its name and the common fields. */
   prepare(call: IamCall) {
     const { account, parameters, nowMs } = call;
     const name = this.#newName(call);
@@ -115,7 +115,7 @@ export const USERS = new HolderKind('user', 'User');
 export const GROUPS = new HolderKind('group', 'Group');
 export const ROLES = new HolderKind('role', 'Role');
 
-/** Deletes a holder that has no policies. @throws QueryError DeleteConflict */
+/** Deletes a user, group or role. @throws QueryError DeleteConflict if it still has policies */
 export function deleteHolder({ account }: IamCall, holder: HolderRecord): IamOutcome {
   if (Object.keys(holder.inlinePolicies).length > 0) throw deleteConflict('delete policies');
   if (holder.attachedPolicyArns.length > 0) throw deleteConflict('detach all policies');

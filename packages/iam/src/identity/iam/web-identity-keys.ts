@@ -15,11 +15,11 @@ import type { IamCall } from './iam-action';
 /** A web identity's access key expires, because its provider never tells us that a person left. */
 const KEY_MS = 30 * DAY_MS;
 
-/** The key holder name of a web identity that manages its own keys; null for other calls. */
+/** Returns the name under which an OpenID caller manages its own access keys; otherwise null. */
 export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   const subject = subjectOf(caller.session?.claims);
   if (subject === undefined || parameters.optional('UserName') !== null) return null;
-  // The session name is not part of the holder name, because the caller chooses it.
+  // Identify the person by role and OpenID subject, not by the freely chosen session name.
   return `${entityIdOf(caller)}:${hash('sha256', JSON.stringify(subject)).slice(0, 32)}`;
 }
 

@@ -115,7 +115,7 @@ export const KEY_ACTIONS: KmsActions = {
       const { PendingWindowInDays } = input;
       const { arn } = await ownKey(call, input.KeyId);
       await requireUnlocked(arn, call);
-      // A clock that is behind must not shorten the waiting period.
+      // Use the cluster's time if our clock lags, or the key would be deleted too early.
       const clusterMs = await call.clusterTimeMs();
       const fromMs = isFutureDated(clusterMs, call.nowMs) ? clusterMs : call.nowMs;
       const deletionMs = fromMs + PendingWindowInDays * DAY_MS;

@@ -113,7 +113,7 @@ const createGrant = kmsAction(
       retirer,
       grantee: idOf(input.GranteePrincipal, call),
     };
-    // A repeated request with a name gets the same grant.
+    // Derive a named grant's id from its content, so that a retried request creates no duplicate.
     const grantId = createHash('sha256')
       .update(name === '' ? secureBytes(32) : keyId + JSON.stringify(terms))
       .digest('hex');

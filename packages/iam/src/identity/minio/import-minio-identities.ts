@@ -11,13 +11,12 @@ import { planImportedIdentities } from './plan-imported-identities';
 import type { IdentityImport } from './plan-imported-identities';
 import { translateIdentities } from './translate-identities';
 
-/** The dependencies of an identity import: an admin call plus the verified root key. */
 export interface IdentityImportContext {
   readonly metadata: Pick<MetadataAdministration, 'root' | 'watch'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** The cluster's verified root keys, with the current encryption key first. */
   readonly rootKey: Buffer;
-  /** The access key of the configuration. It would hide an imported key with the same id. */
+  /** The configured root access key id. It would shadow an imported key with the same id. */
   readonly rootAccessKeyId?: string | undefined;
   readonly random: Random;
 }
@@ -31,7 +30,7 @@ export interface IdentityImportOptions {
    * identities of its source that the export lacks, so two sources of an account need two names.
    */
   readonly source: string;
-  /** The key that has read the export. Without it, the root's service accounts are left out. */
+  /** The access key that fetched the export. Needed to import MinIO root's service accounts. */
   readonly sourceAccessKey?: string;
   /**
    * Persists digests of the imported identities, so that a later run can tell an interrupted import
@@ -42,9 +41,9 @@ export interface IdentityImportOptions {
 }
 
 /**
- * Makes the users, groups, service accounts and policies of a MinIO exist in an account, with the
- * same keys. A later run follows the changes at the source, and completes a run that has failed.
- * Identities that no run for this source has created stay as they are.
+ * Imports MinIO's users, groups, service accounts and policies into an account, keeping their
+ * access keys. Running it again applies later changes at the source, and completes a failed run.
+ * Identities that were not imported from this source are left alone.
  *
  * @throws StoreError NOT_FOUND for an unknown account; INVALID_ARGUMENT with `detail.limit` when
  *   the cluster has no capacity left; the errors of the command `CommitIdentities`

@@ -85,8 +85,8 @@ export const IDLE_ACTIONS: readonly string[] = [
 ];
 
 /**
- * Permissions that Azimuth checks, but MinIO does not, for a tagged upload, a copy of a tagged
- * object, and listing the buckets that the caller may use.
+ * Extra permissions that Azimuth requires, unlike MinIO, to upload with tags, to copy a tagged
+ * object, and to list one's buckets.
  */
 export const IMPLIED_ACTIONS: readonly string[] = [
   'GetObjectTagging',

@@ -59,7 +59,7 @@ const serviceAccount = z
     parent: z.string().max(NAME_LENGTH_MAX),
     accessKey: ignored,
     secretKey,
-    // Only the accounts of LDAP and OpenID users have groups and further claims.
+    // Reject groups and unknown claims: they mark service accounts of LDAP and OpenID users.
     groups: z.tuple([]).nullish(),
     claims: z.strictObject({
       accessKey: ignored,
@@ -133,7 +133,7 @@ function unzip(zip: Uint8Array): Map<string, Uint8Array> {
   if (zip.length > EXPORT_BYTES_MAX) throw invalid('it is too large');
   let [count, sizeBytes] = [0, 0];
   try {
-    // fflate allocates the size that the archive states, and never more.
+    // Limiting the declared sizes stops zip bombs, because fflate never allocates more.
     const files = unzipSync(zip, {
       filter({ name, size, originalSize }) {
         count += 1;

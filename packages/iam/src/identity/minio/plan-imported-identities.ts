@@ -1,7 +1,10 @@
 /**
- * I1 Only records with the mark of this source are changed or removed.
- * I2 What somebody has added here stays: keys, memberships, policies, boundaries and tags.
- * I3 No prefix of the changes leaves a reference to a missing record, whose Deny would be lost.
+ * Plans the import of IAM identities from a MinIO deployment.
+ *
+ * I1 Only records that were imported from the same deployment are changed or removed.
+ * I2 Keys, memberships, policies, boundaries and tags that were added in Azimuth are kept.
+ * I3 The changes are ordered so that stopping midway leaves no reference to a missing record, whose
+ *    Deny statements would then not apply.
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -48,7 +51,7 @@ type Kind = 'user' | 'group' | 'policy';
 type Imported = UserRecord | GroupRecord | PolicyRecord | AccessKeyRecord;
 
 const NAME_RULES = { user: USER_NAME, group: GROUP_NAME, policy: POLICY_NAME };
-/** The inline policy of a user who may do nothing, or who stands for MinIO's root. */
+/** Name of the inline policy that denies an imported user everything, or gives root all of S3. */
 const STATE_POLICY = 'minio-import';
 
 /** Returns the changes that make the imported identities match their source; none when they do. */

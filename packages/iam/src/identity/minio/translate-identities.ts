@@ -1,4 +1,4 @@
-/** Decides what each identity of MinIO may do here. It does not look at our own identities. */
+/** Translates MinIO's identities and policies to IAM ones, regardless of those that exist here. */
 import { getOrAdd } from '@azimuth/common';
 import type { AccessKeyRecord } from '@azimuth/records';
 
@@ -7,7 +7,6 @@ import { translatePolicy } from './translate-policy';
 
 /** The identities that an import should produce, under their MinIO names. */
 export interface WantedIdentities {
-  /** The documents of each policy. */
   readonly policies: ReadonlyMap<string, readonly string[]>;
   /** The policy names of each IAM group. */
   readonly groups: ReadonlyMap<string, readonly string[]>;
@@ -19,7 +18,7 @@ export interface WantedIdentities {
 export interface WantedUser {
   readonly policies: readonly string[];
   readonly groups: readonly string[];
-  /** `root`: stands for MinIO's root, and may use all of S3 · `blocked`: may do nothing. */
+  /** A `root` user replaces MinIO's root and has full S3 access. A `blocked` user has none. */
   readonly state: 'normal' | 'root' | 'blocked';
 }
 
@@ -46,7 +45,7 @@ export function translateIdentities(
   for (const [name, document] of identities.policies) {
     const { documents, problems } = translatePolicy(document, 'user');
     policies.set(name, documents);
-    // MinIO always has `consoleAdmin` and `diagnostics`. They matter only when somebody has them.
+    // Report only attached policies, as MinIO always exports built-in ones such as `consoleAdmin`.
     if (problems.length > 0 && isAttached(name, identities))
       for (const problem of problems) report(`policy ${name}`, problem);
   }
@@ -88,7 +87,7 @@ function isAttached(policy: string, { userPolicies, groupPolicies }: MinioIdenti
   );
 }
 
-/** Returns the policies that exist, or null when we cannot attach all of them. */
+/** Filters a MinIO user's or group's policies to those that exist; null if not all can attach. */
 type Attached = (subject: string, names?: readonly string[] | null) => readonly string[] | null;
 
 function readGroups(identities: MinioIdentities, attached: Attached) {
@@ -127,8 +126,8 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
 }
 
 /**
- * Infers the name of MinIO's root, which the export omits, from the access key that fetched it. The
- * parents of other service accounts prove nothing: one may be a former root without rights.
+ * Infers the name of MinIO's root user, which the IAM export omits, from the access key that
+ * fetched the export. Other service accounts are no evidence: their parent may be a former root.
  */
 function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
   const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;

@@ -44,8 +44,9 @@ export interface Translation {
 }
 
 /**
- * Translates a policy of users and groups, or the session policy of a service account, which always
- * gives one document. A policy that cannot be read denies everything.
+ * Translates a MinIO policy of a user or IAM group, or a service account's session policy. A
+ * session policy always yields a single document. An unreadable policy becomes one that denies
+ * everything.
  */
 export function translatePolicy(document: unknown, kind: 'user' | 'session'): Translation {
   const problems = new Set<string>();
@@ -74,7 +75,7 @@ export function translateMinioBucketPolicy(
   const use = { kind: 'bucket', bucket, report: (each: string) => problems.add(each) } as const;
   const parsed = text.length > SOURCE_LENGTH_MAX ? null : parseJson(text);
   const statements = statementsOf(parsed ?? null, use);
-  // Like AWS, we accept `x-amz-acl: private` only from the bucket owner's account (P-8).
+  // Warn about anonymous uploads: only the owner's account may send `x-amz-acl: private` (P-8).
   if (statements?.some((each) => each.effect === 'Allow' && each.actions.includes('s3:PutObject')))
     problems.add(
       'an anonymous upload with x-amz-acl: private is refused without --minio-compatibility',
@@ -140,8 +141,8 @@ function merge(rules: readonly Rule[]): Statement[] {
 }
 
 /**
- * Statements that allow the permissions which only Azimuth checks. They need no restriction,
- * because each such request also needs the permission that MinIO checks.
+ * Returns Allow statements for the actions that Azimuth checks but MinIO does not. They can cover
+ * all resources, because a request must still be allowed the action that MinIO checks.
  */
 function impliedStatements(use: Use): Statement[] {
   const resources = [use.kind === 'bucket' ? `${ARN_PREFIX}${use.bucket}/*` : '*'];
@@ -152,7 +153,7 @@ function impliedStatements(use: Use): Statement[] {
     resources,
     conditions,
   });
-  // An ACL has no effect in MinIO, so we take only those that give nobody a right.
+  // MinIO ignores ACLs but Azimuth enforces them, so allow only ACLs that grant others nothing.
   const values = ['bucket-owner-full-control', 'private'];
   const isPrivate = { operator: 'StringEquals', key: 's3:x-amz-acl', values };
   if (use.kind === 'bucket') {

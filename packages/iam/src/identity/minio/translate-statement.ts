@@ -95,7 +95,7 @@ function counterpartsOf(statement: Statement, use: Use): readonly Counterpart[] 
     Action.length > 0 ? isListed(Action, name) : !isListed(NotAction, name);
   const found = COUNTERPARTS.filter(({ action, allowedBy, deniedBy }) => {
     if (use.kind === 'bucket') {
-      // MinIO does not check `DeleteObjectVersion` for anonymous callers.
+      // MinIO checks only `DeleteObject` when an anonymous caller deletes a version.
       const names = action === 'DeleteObjectVersion' ? allowedBy : deniedBy;
       return S3_ACTIONS.has(`s3:${action}`) && names.some(covers);
     }
@@ -131,7 +131,7 @@ function isListed(patterns: readonly string[], name: string): boolean {
 
 type Target = Pick<Rule, 'isNegated' | 'resources'>;
 
-/** Translates a statement's resources for one scope. Null if it covers none in that scope. */
+/** Translates a statement's resources of one kind, such as buckets. Null if it covers none. */
 function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
   const { Effect, Resource, NotResource } = statement;
   const isNegated = NotResource.length > 0;
@@ -143,7 +143,7 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
     if (!isExact) use.report(`the resource ${resource} cannot be translated; ${lossOf(Effect)}`);
     if (!isExact && !mayGrow) return [];
     if (scope !== 'contents') return patternsOf(pattern, scope, use);
-    // A wildcard in the middle of a bucket's name would also reach into the keys of other buckets.
+    // Unless widening is safe, drop patterns like `a*b`: `a*b/*` also matches `b/x` in bucket `a`.
     return patternsOf(pattern, 'bucket', use)
       .filter((bucket) => mayGrow || !/[*?](?!$)/.test(bucket))
       .map((bucket) => (bucket === '*' ? bucket : `${bucket}/*`));
@@ -155,7 +155,7 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
   return { isNegated, resources: patterns.map((each) => ARN_PREFIX + withOurVariables(each)) };
 }
 
-/** Returns the pattern after the ARN's prefix. One that is not exact covers more than MinIO's. */
+/** Returns a MinIO resource's pattern without ARN prefix. `isExact` is false if it was widened. */
 function readResource(resource: string, use: Use): { pattern: string; isExact: boolean } {
   // Recent MinIO releases accept `*`, and export it as `**`.
   const full = /^\*+$/.test(resource) ? `${ARN_PREFIX}*` : resource;

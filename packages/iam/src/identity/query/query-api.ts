@@ -48,7 +48,7 @@ export interface QueryApiOptions {
 /** True for an IAM or STS request, which sends a form or URL parameters to `/`. False for S3. */
 export function isQueryRequest({ method, bucket, rawPath, query, headers }: RequestHead): boolean {
   if (bucket !== null || rawPath !== '/') return false;
-  // WriteGetObjectResponse uses the root too, but belongs to S3.
+  // This header marks WriteGetObjectResponse, an S3 request that is also sent to `/`.
   if (headers.has('x-amz-request-route')) return false;
   return method === 'POST' || (method === 'GET' && query.has('Action'));
 }

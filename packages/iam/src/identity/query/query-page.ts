@@ -36,7 +36,7 @@ export function pageOf<Item>(
   ];
 }
 
-/** The `render` of {@link pageOf} for a page that is one list, with a member for each item. */
+/** Returns a `render` callback for {@link pageOf} that emits one `<member>` per item. */
 export function asMembers<Item>(name: string, elementsOf: (item: Item) => Children) {
   return (items: readonly Item[]): Children => [memberList(name, items.map(elementsOf))];
 }

@@ -18,7 +18,7 @@ export interface TextRule {
 export class QueryParameters {
   readonly #values: ReadonlyMap<string, string>;
   readonly #prefix: string;
-  /** The parameter names that were read so far. Nested structures share this set. */
+  /** The parameter names read so far. Shared with the instances that parse nested structures. */
   readonly #consumed: Set<string>;
 
   private constructor(values: ReadonlyMap<string, string>, prefix: string, consumed: Set<string>) {

@@ -21,7 +21,7 @@ export const tokenIssuersSchema = z
     z
       .strictObject({
         issuer: z.string().regex(/^https?:\/\/[A-Za-z0-9._~:/-]+$/),
-        /** Accepted audiences for accounts that have not registered the provider. */
+        /** Accepted `aud` claims, unless the account has registered this provider in IAM. */
         clientIds: z.array(z.string().min(1).max(255)).max(100).default([]),
         /** A JSON Web Key Set, here or in a file. A reload reads the file again. */
         jwks: z.unknown().optional(),
@@ -94,7 +94,7 @@ export class IdentityProviders {
     if (clientIds === undefined) return null;
     const url = registered?.url ?? withoutScheme(issuer);
     if (configured?.keys != null) return { issuer, url, clientIds, keys: configured.keys };
-    // Only the operator may make a gateway send requests into its own network.
+    // To prevent SSRF, only providers in the operator's settings skip the address filter.
     const isOfOperator = configured !== undefined;
     const rules: FetchRules = {
       allowsAddress: (address) => isOfOperator || this.#isForAccounts(address),
@@ -142,7 +142,7 @@ function load(
       if (document === undefined && !isReachable) {
         throw new StoreError('INVALID_ARGUMENT', { oidc: 'http: needs oidcLoopbackHttp' });
       }
-      // `keys` stays null for an issuer whose keys are fetched by discovery.
+      // Without configured keys, they are fetched later through OpenID Connect discovery.
       const keys = document === undefined ? null : parseJsonWebKeys(document);
       return { issuer, clientIds, keys };
     }),

@@ -31,7 +31,7 @@ interface Entry {
   keys: readonly TokenKey[];
   /** When the keys were fetched. `-Infinity` before the first time. */
   fetchedMs: number;
-  /** When the leaky bucket that limits fetches is empty again. Each attempt adds one interval. */
+  /** Rate-limits key fetches as a leaky bucket: the time at which all attempts have drained. */
   attemptsCountUntilMs: number;
   renewal: Promise<void> | null;
 }
@@ -132,7 +132,7 @@ function discoveryUrl(issuer: string): string {
 
 const discoverySchema = z.looseObject({ issuer: z.string(), jwks_uri: z.url().max(2_048) });
 
-/** Returns the URL of the keys. The document must name the issuer that we asked (section 4.3). */
+/** Returns the JWKS URL of a discovery document, which must name `issuer` (OIDC Discovery 4.3). */
 function keysUrl(discovery: unknown, issuer: string): string {
   const parsed = discoverySchema.safeParse(discovery);
   if (parsed.success && parsed.data.issuer === issuer) return parsed.data.jwks_uri;

@@ -51,7 +51,7 @@ export function parseJsonWebKeys(document: unknown): readonly TokenKey[] {
   return keys;
 }
 
-/** Returns the only algorithm of a key. The owner of the key has chosen it, not the token. */
+/** Derives the signature algorithm from the key, so that a token cannot choose a weaker one. */
 function algorithmOf(key: z.infer<typeof keySchema>): TokenAlgorithm | null {
   const isP256 = key.kty === 'EC' && (key['crv'] === undefined || key['crv'] === 'P-256');
   const algorithm = key.kty === 'RSA' ? 'RS256' : isP256 ? 'ES256' : null;

@@ -5,8 +5,8 @@ import { normalizedIp } from '@azimuth/common';
 import { IpRanges } from '../../access/policy/conditions/ip-range';
 
 /**
- * The addresses that an account's identity provider may have. Administrators of accounts register
- * providers. Without this rule, they could make a gateway send requests into its own network.
+ * IP ranges for validating the address of an identity provider. Tenants register providers, and
+ * must not be able to make a gateway send requests into its own network (SSRF).
  *
  * @see https://www.iana.org/assignments/iana-ipv4-special-registry
  * @see https://www.iana.org/assignments/iana-ipv6-special-registry

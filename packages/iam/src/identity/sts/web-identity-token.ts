@@ -13,7 +13,6 @@ export interface UnverifiedToken {
   readonly payload: z.infer<typeof payloadSchema>;
 }
 
-/** An identity provider whose tokens are accepted. */
 export interface TokenIssuer {
   /** `https://idp.example.com/realm`, exactly as in `iss`. */
   readonly issuer: string;

@@ -1,11 +1,11 @@
 /**
- * Passes over one bucket. See docs/decisions/0041-import.md.
+ * An import pass: one scan that syncs a bucket from its source. See docs/decisions/0041-import.md.
  *
- * P1 A pass stores its position, and all keys up to it are done. So any gateway can go on with it.
- * P2 A pass removes a version only at its end, when it knows how much the source has. A source that
+ * P1 A pass checkpoints the key up to which it is done, so any gateway can resume it.
+ * P2 A pass deletes versions only at its end, when it knows how much the source has. A source that
  *    has lost a mount looks like one whose clients have deleted everything.
- * P3 A requested pass does not rely on the listing that was copied from. It first copies each key
- *    of ListObjectsV2, so that its walk notices those that ListObjectVersions omits.
+ * P3 An explicitly requested pass first copies each key that ListObjectsV2 returns. Its main scan
+ *    then notices the keys that the source's ListObjectVersions omits.
  */
 import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/cluster-client';
 import type { CallOptions } from '@azimuth/cluster-client';
@@ -38,7 +38,7 @@ const KEYS_IN_FLIGHT_MAX = 128;
 /** Maximum number of keys that may be processed ahead of a slow one. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
-/** Page sizes for listing by folder. They vary by pass: some stores drop keys between pages. */
+/** Some stores omit keys at page boundaries, so successive passes list with different sizes. */
 const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
 const UNTRACKED =
   'too many keys are listed out of order to tell whether the listing of all versions omits one';
@@ -67,7 +67,7 @@ export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pa
   return isEmptied || lost > Math.max(SHRINK_VERSIONS_MAX, SHRINK_SHARE_MAX * peakVersions);
 }
 
-/** Starts or resumes a pass for one time slice. Returns the pass if it has finished. */
+/** Runs an import pass over a bucket for one time slice. Returns the pass if it has finished. */
 export async function runTimeSlice(
   work: BucketWork,
   documents: ImportDocuments,
@@ -79,7 +79,7 @@ export async function runTimeSlice(
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Clear the last failure only after progress: an error such as a full disk can be slow to recur.
+  // Keep showing the last failure until the pass advances, since a retry may take long to fail.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -123,8 +123,8 @@ function isSamePosition(a: Pass, b: Pass): boolean {
 }
 
 /**
- * The contradictions in the source's listings to store after an operator-requested pass. A pass
- * with a flat listing keeps the omitted keys found earlier, since listing by folder finds more.
+ * Returns the keys that the source lists inconsistently, after an operator-requested pass. Listing
+ * by folder detects more omitted keys, so a pass with a flat listing keeps the earlier result.
  */
 function verdictOf(
   bucket: BucketRecord,
@@ -140,7 +140,7 @@ function verdictOf(
 
 /** True when the pass lists the source folder by folder, instead of with one flat listing. */
 function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
-  // ListObjectsV2 cannot cross-check noncurrent versions, so that takes a listing by folder.
+  // The ListObjectsV2 cross-check misses noncurrent versions, so verify those by folder instead.
   return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
@@ -225,7 +225,7 @@ async function* crossCheckTasks(
     const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
     const head = found?.head.isDeleteMarker === false ? found.head : null;
     if (head?.etag === etag && head.sizeBytes === sizeBytes) return { counts: {} };
-    // Skip a key with a recorded problem: the last phase of the pass retries those.
+    // Skip a key whose import has a recorded problem. The last phase of this pass retries it.
     if ((await recordOf(work, location))?.report !== undefined) return { counts: {} };
     const outcome = await syncKey(work, key, {
       depth: 'listing',
@@ -264,12 +264,12 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // On the first pass, skip reading a new key's import state. A rejected write retries with it.
+    // On the first pass, a new key's import state is read only if writing the key is rejected.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
-    // The source is unchanged since the key's problem was recorded. The last phase will retry it.
+    // Skip a key that failed before and is unchanged at the source. The retry phase handles it.
     if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
-    // Reread a key with a recorded problem: the listing may not show what a HEAD found.
+    // If the key has a recorded problem, read it afresh: listings can miss what a HEAD finds.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
   };
   const syncLate = async (key: string, there: KeyView['there']) => {
@@ -308,7 +308,7 @@ async function* reportTasks(
   }
 }
 
-/** Merges the keys of both sides. A key that comes out of order looks as if one side lacked it. */
+/** Merge-joins the source's keys with the local ones. Keys listed out of order go unmatched. */
 async function* bothSides(
   work: BucketWork,
   pass: Pass,

@@ -54,7 +54,7 @@ async function put(
   const { context, caller } = work;
   const bucket = context.view.knownBucket(work.bucket.name) ?? work.bucket;
   if (document === null) {
-    // Versioning and Object Lock cannot be taken back.
+    // Reset the setting, except for versioning and Object Lock, which cannot be turned off.
     if (name === 'PublicAccessBlock')
       await changeConfiguration(bucket, 'public-access-block', EVERYTHING_BLOCKED, context);
     else if (name.startsWith('Bucket') && name !== 'BucketVersioning')

@@ -1,14 +1,14 @@
 import type { Disagreements } from '../import-documents';
 import type { KeyView } from '../keys/sync-key';
 
-/** Maximum tracked keys that the source's listing skipped. One omission fails verification. */
+/** Limit on remembered keys that the source's listing skipped. Verification needs only one. */
 const TRACKED_KEYS_MAX = 20_000;
 /** Maximum example keys per kind of disagreement, because the root group stores them. */
 const EXAMPLES_MAX = 5;
 
 /** Collects the keys on which the source's listings disagree during one time slice of a pass. */
 export class ListingAudit {
-  /** Keys that the listing has skipped so far; true once a lookup has found one at the source. */
+  /** Local keys missing from the source's listing. True if a direct lookup found the key there. */
   readonly #skipped: Map<string, boolean>;
   readonly #phantoms: Set<string>;
   #isUnordered = false;
@@ -30,7 +30,7 @@ export class ListingAudit {
     return true;
   }
 
-  /** Records a key that the listing shows after a greater one. */
+  /** Records a key that the source listed out of order. */
   listedLate(key: string): void {
     this.#isUnordered = true;
     this.#skipped.delete(key);

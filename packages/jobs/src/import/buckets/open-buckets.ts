@@ -59,7 +59,7 @@ export async function openBucket(opening: Opening, name: string): Promise<string
     return `an import has at most ${IMPORTED_BUCKETS_MAX} buckets at a time`;
   const fresh = newImport(secureBytes(16).toString('hex'));
   const { bucketId } = known ?? (await documents.buckets.update(name, (each) => each ?? fresh));
-  // The bucket exists already. Its import may have been closed, and must not reopen.
+  // If an earlier run created the bucket, stop here, so that a finished import is not reopened.
   if ((await metadata.queryRoot('GetBucket', { name }))?.bucketId === bucketId) return null;
   await overIndexGroups(view, (groups) =>
     Promise.all(groups.map((group) => metadata.index(group, 'OpenImport', { bucketId }))),
@@ -85,7 +85,7 @@ export async function openBucket(opening: Opening, name: string): Promise<string
   }
 }
 
-/** Opens the buckets of the source that are not imported yet, and notes those that cannot be. */
+/** Starts importing the source's new buckets, and records why any of them cannot be imported. */
 export async function openNewBuckets(opening: Opening): Promise<void> {
   const { documents, view, source, signal } = opening;
   const record = await documents.sources.read(SOURCE);

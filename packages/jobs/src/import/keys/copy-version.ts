@@ -283,7 +283,7 @@ function checksumIn(headers: SourceHeaders): StoredChecksum | null {
     const value = headerOf(headers, `x-amz-checksum-${algorithm.toLowerCase()}`);
     if (value === undefined) continue;
     const isComposite = /-\d+$/.test(value);
-    // Some stores leave out the number of parts. We cannot tell what such a value covers.
+    // Ignore a multipart checksum of unknown type: some stores omit a composite's `-N` suffix.
     const isClear = isComposite || headerOf(headers, 'x-amz-checksum-type') === 'FULL_OBJECT';
     if (!isClear && headerOf(headers, 'etag')?.includes('-') === true) return null;
     return { algorithm, value, type: isComposite ? 'COMPOSITE' : 'FULL_OBJECT' };

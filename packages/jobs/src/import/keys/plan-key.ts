@@ -6,7 +6,7 @@ import { wholeSeconds } from '@azimuth/s3-protocol';
 import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
 import type { SourceEntry } from '../source/source-listing';
 
-/** The earliest time used to order versions (November 2004). The index allows none before 2001. */
+/** Older source timestamps are ordered as this time (2004), as the index has a lower bound. */
 const POSITION_MS_MIN = 1.1e12;
 const LATE = 'the source got it after a client had changed the key here';
 const POSITIONS_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
@@ -17,7 +17,7 @@ export interface KeySides {
   readonly here: readonly VersionHead[];
   readonly sealedMs?: number | undefined;
   readonly nowMs: number;
-  /** True to replace our `null` version even if the source's is older, as after a rollback. */
+  /** True to overwrite the local `null` version with an older one from a rolled-back source. */
   readonly mayGoBack?: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface KeyPlan {
   readonly pairs: readonly Pair[];
   /** The ids of source versions that should be copied but cannot be. `problems` says why. */
   readonly rejectedIds: readonly string[];
-  /** Imported versions that the listing lacks, oldest first. */
+  /** Imported versions to delete because the source no longer lists them, oldest first. */
   readonly removals: readonly VersionHead[];
   /** True if versions deleted at the source stay, because a client changed the key here. */
   readonly keepsDeleted: boolean;
@@ -47,7 +47,7 @@ export interface KeyPlan {
 
 type Findings = Record<'problems' | 'rejectedIds', string[]>;
 
-/** A source version and its position in the key's order. Without `head`, it needs a position. */
+/** A source version and its position in the key's version order. `head` is our copy, if any. */
 interface VersionSlot {
   readonly entry: SourceEntry;
   readonly head?: VersionHead;
@@ -56,10 +56,10 @@ interface VersionSlot {
 }
 
 /**
- * Plans which versions of a key to copy, compare and remove.
+ * Plans which versions of a key an import copies, compares and removes.
  * K1 After a client writes or deletes the key here, source deletions and later source versions are
- *    not mirrored. Each such version is a problem.
- * K2 Imported versions have the order of the listing, whatever their times say.
+ *    not mirrored. Each skipped version is reported as a problem.
+ * K2 Imported versions keep the order of the source's listing, whatever their timestamps say.
  */
 export function planKey(sides: KeySides): KeyPlan {
   const { there, here, sealedMs = Infinity } = sides;
@@ -80,7 +80,7 @@ export function planKey(sides: KeySides): KeyPlan {
   return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
-/** The source versions that are or should be imported: not those after a local write (K1). */
+/** The source's versions of a key that belong in the import: none after a local write (K1). */
 function slotsOf(
   sides: KeySides,
   ownedMs: number,
@@ -98,8 +98,8 @@ function slotsOf(
       slots.push({ entry, head, position: positionOf(head) });
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
-      // Do not report versions that we replicated to the source. If a client has deleted versions
-      // here, entries older than such a replica may be replicas of the deleted ones.
+      // Report a late write at the source, unless it is an echo: a version that we replicated
+      // there. If clients have deleted versions here, entries older than an echo may be echoes too.
       if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
       isBelowEcho ||= isEcho;
     } else if (!isOwn) {
@@ -158,7 +158,7 @@ export function about({ versionId }: { readonly versionId: string }, problem: st
   return `version ${versionId}: ${problem}`;
 }
 
-/** The version ids and ETag that identify a local version if we replicated it to the source. */
+/** The ids and ETag under which a local version may appear if replicated to the import source. */
 function echoesOf({ versionId, etag, replication = {} }: VersionHead): string[] {
   const copyIds = Object.values(replication).flatMap(({ copyIds = [] }) => copyIds);
   return [...(versionId === 'null' ? [] : [versionId]), etag, ...copyIds];
@@ -174,7 +174,7 @@ function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: K
   return isStepBack ? 'the source has gone back to an older object; we keep the newer one' : null;
 }
 
-/** Gives each new version the free position nearest to its time that keeps the order (K2). */
+/** Positions each new version as near its timestamp as the source's listing order allows (K2). */
 function assignPositions(
   slots: readonly VersionSlot[],
   { here, nowMs }: KeySides,
@@ -187,7 +187,7 @@ function assignPositions(
   let [below, floor] = [0, 0];
   for (const slot of slots.toReversed()) {
     if (slot.head === undefined) {
-      // The latest version must also sort above imported ones that the source has deleted.
+      // The source's latest version must sort above all imported ones, even those it has deleted.
       if (slot === slots[0] && top !== undefined) below = Math.max(below, positionOf(top));
       const timeMs = Math.max(POSITION_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
       slot.position = Math.max(Math.floor(timeMs) * POSITIONS_PER_MS, below + 1);

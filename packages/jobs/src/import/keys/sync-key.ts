@@ -68,7 +68,7 @@ export interface SyncOptions {
   /** True to delete imported versions once a second look confirms that the source lacks them. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** True if a client caused the sync. Problems are then not stored: clients can name any key. */
+  /** True for a client's request. It stores no problem report, so clients cannot flood them. */
   readonly isForClient?: boolean;
 }
 
@@ -76,7 +76,7 @@ export interface KeyOutcome extends Pick<KeyPlan, 'rejectedIds'> {
   readonly counts: PassCounts;
   /** True when a version that belongs here could not be copied. */
   readonly isIncomplete: boolean;
-  /** What both sides had at the last attempt. */
+  /** The key's versions at the source and in this cluster, as of the last attempt. */
   readonly view: KeyView;
 }
 
@@ -96,7 +96,7 @@ export async function syncKey(
   const counts = { ...NO_COUNTS };
   let attempt = new Attempt(work, location, options, counts);
   await attempt.run(view);
-  // A source that is down must not put all its keys into the report.
+  // After a failure, throw if the source is down, so that an outage is not reported for every key.
   if (attempt.hasFailed) {
     await requireSource(work);
     attempt = new Attempt(work, location, options, counts);
@@ -281,7 +281,7 @@ class Attempt {
     // Only a byte comparison can clear a problem that an earlier attempt reported.
     if ((this.view.record?.report?.attempts ?? 0) > 0) return 'bytes';
     const { depth, isForClient = false } = this.#options;
-    // A client may be about to delete a version that the source has locked since it was copied.
+    // Recheck Object Lock for a client's request: the source may have locked the version since.
     const mayBeLocked = this.#work.there.hasObjectLock && entry.marks === undefined;
     return isForClient && mayBeLocked && newerCount < LOCK_CHECKS_MAX ? 'headers' : depth;
   }
@@ -289,7 +289,7 @@ class Attempt {
   async #compare({ entry, head }: Pair, depth: Depth): Promise<void> {
     const { there } = this.#work;
     if (entry.isDeleteMarker || (depth === 'listing' && !hasOtherMarks(entry, head))) return;
-    // Without an id, the HEAD also verifies which version the source serves.
+    // HEAD the latest version without its id, to also verify that the source serves it as current.
     const found = await headVersion(there, entry.key, entry.isLatest ? null : entry.versionId);
     if (found === null || !hasSameContent(found.entry, head))
       throw new SourceError('the source lists it, but its HEAD shows another version, or none');
@@ -323,7 +323,7 @@ class Attempt {
   }
 }
 
-/** Gives the latest source version, known only from a HEAD, the timestamp of our copy, if any. */
+/** Returns the source's versions, the newest with the timestamp of our imported copy, if any. */
 function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here']): SourceEntry[] {
   if (served === undefined) return [];
   const copy = here.find((head) => head.isImported === true && hasSameContent(served, head));
@@ -342,7 +342,10 @@ function problemOf(error: unknown): string {
   throw error;
 }
 
-/** True if our copy's attributes lag the source. After a client's change, only locks count. */
+/**
+ * True if an imported version needs the source's attributes. Once a client has changed the version
+ * here, only a stronger Object Lock at the source counts.
+ */
 function isBehind(head: VersionHead, wanted: SourceAttributes): boolean {
   if (head.changed === undefined) return !hasAttributes(head, wanted);
   return (isHeld(wanted) && !isHeld(head)) || !coversRetention(head.retention, wanted.retention);

@@ -53,7 +53,7 @@ export async function* listPages(
   listing: Listing,
   signal: AbortSignal,
 ): AsyncGenerator<SourcePage> {
-  // MinIO can return a short page for a plain key as marker, so use its own marker format.
+  // Use MinIO's own marker format: given a plain key as the marker, it may cut the page short.
   const after = (key: string): ListCursor => ({
     key: source.isMinio ? `${key}[minio_cache:v2,return:]` : key,
   });
@@ -91,7 +91,10 @@ function asSourceError(error: unknown): unknown {
   return hasCode(error, 'INVALID_ARGUMENT') ? new SourceError(error.reason) : error;
 }
 
-/** The start marker, inside the prefix as MinIO requires. Null if it is past the whole prefix. */
+/**
+ * Returns the marker at which a listing starts: `afterKey`, or '' if that sorts before the prefix,
+ * because MinIO rejects markers outside the prefix. Null if no key with the prefix can follow.
+ */
 function startOf({ prefix = '', afterKey }: Listing): string | null {
   if (afterKey == null || compareKeys(afterKey, prefix) < 0) return '';
   return afterKey.startsWith(prefix) ? afterKey : null;
@@ -103,9 +106,9 @@ function greatestKey({ entries, prefixes }: SourcePage, known: string): string {
 }
 
 /**
- * Yields the keys after `afterKey`. With `byFolder`, it asks for each folder in turn, which is
- * another way through the source, and does not share the faults of a flat listing.
- * From an unordered source, keys come out of order, and the versions of a key may come in parts.
+ * Yields the source's keys after `afterKey`. `byFolder` lists each folder with a delimiter, to find
+ * keys that a buggy flat listing omits. If the source lists out of order, a key may be yielded
+ * several times, each with some of its versions.
  */
 export async function* listKeys(
   source: SourceStore,
@@ -123,7 +126,8 @@ export async function* listKeys(
       versions.clear();
     }
     key = entry.key;
-    // A key's listing restarts if the marker's version was deleted. The later position wins.
+    // The source lists a key's versions again if the pagination marker's version was deleted. Keep
+    // only the later occurrence of each version.
     versions.delete(entry.versionId);
     if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
   }
@@ -161,7 +165,7 @@ async function* listEntries(
   const rest = { ...listing, afterKey: folder || afterKey };
   const below = (key: string) =>
     listEntries(source, { ...listing, prefix: key, afterKey: null }, signal);
-  // A page may repeat the folder that its marker names.
+  // Track visited folders, because a page that resumes after a folder may list it again.
   const walked = new Set([folder]);
   const newFoldersOf = ({ prefixes }: SourcePage): string[] => {
     const folders = [...new Set(prefixes)].filter(
@@ -180,8 +184,8 @@ async function* listEntries(
     }
   }
   if (delimiter === undefined || pagesCount === 1 || walked.size >= FOLDERS_MAX) return;
-  // SeaweedFS drops a folder between two pages. If all its keys are deleted, ListObjectsV2 cannot
-  // show that either, so list again with other page boundaries.
+  // List again with another page size, because SeaweedFS omits a folder at a page boundary. The
+  // ListObjectsV2 listing would also miss that folder if all its keys are deleted.
   for await (const page of listPages(source, { ...rest, limit: RELISTED_PAGE_ENTRIES }, signal))
     for (const key of newFoldersOf(page)) yield* below(key);
 }

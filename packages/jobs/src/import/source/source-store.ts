@@ -212,7 +212,6 @@ class AwaitedSink {
   }
 }
 
-/** True for an error from Node's HTTP parser. */
 function isInvalidHttp(cause: unknown): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.code?.startsWith('HPE_') === true;
 }

@@ -21,7 +21,6 @@ const METADATA_PREFIX = 'x-amz-meta-';
 const ONE_KEY_PAGE_ENTRIES = 50;
 const WITH_CHECKSUM = { 'x-amz-checksum-mode': 'ENABLED' };
 
-/** A source bucket, with the client and abort signal for reading it. */
 export interface SourceBucket {
   readonly source: SourceStore;
   readonly name: string;
@@ -35,7 +34,7 @@ export type SourceAttributes = Pick<VersionAttributes, 'headers' | 'userMetadata
   VersionLock;
 
 export interface SourceHead {
-  /** The version as a HEAD describes it, with its time in whole seconds. */
+  /** The version, parsed from the HEAD response. Its modification time is in whole seconds. */
   readonly entry: SourceEntry;
   readonly headers: SourceHeaders;
 }
@@ -77,8 +76,8 @@ export async function headVersion(
 }
 
 /**
- * Returns the versions of one key, from a listing of that key. A HEAD decides which is the latest.
- * `isHidden` says that the listing lacks that version: MinIO lists no key below an object.
+ * Lists one key's versions at the source, and asks HEAD which is the latest. `isHidden` means that
+ * only HEAD found it. For example, MinIO does not list `a/b` while an object `a` exists.
  */
 export async function lookAtKey(
   bucket: SourceBucket,
@@ -91,14 +90,14 @@ export async function lookAtKey(
     return found === null ? { versions } : { versions: [found.entry], isHidden: true };
   }
   const served = (await headVersion(bucket, key, null).catch(unlessUnreadable))?.entry;
-  // Not all stores name the id of a delete marker.
+  // If HEAD finds a delete marker, trust the listing: some stores omit the marker's version id.
   if (served === undefined || served.isDeleteMarker) return { versions };
   const listed = versions.find(({ versionId }) => versionId === served.versionId);
   const latest = listed?.isDeleteMarker === false ? listed : served;
   return { versions: withLatest(latest, versions), isHidden: listed === undefined };
 }
 
-/** True for a key that MinIO leaves out of the bucket's listing, such as `a/b/c` below `a`. */
+/** True if MinIO does not list a key, say `a/b/c`, because a parent such as `a` is an object. */
 export async function isBelowMinioObject(bucket: SourceBucket, key: string): Promise<boolean> {
   if (!bucket.source.isMinio) return false;
   for (let end = key.indexOf('/', 1); end > 0; end = key.indexOf('/', end + 1)) {
@@ -165,11 +164,11 @@ export function requireSameEtag(headers: SourceHeaders, { etag }: SourceEntry): 
 }
 
 /**
- * The attributes of a version. A source leaves tags and locks out of the headers when the caller
- * may not read them. So we ask for what is missing, which then fails with an error.
+ * Reads a source version's attributes. S3 silently omits tag and lock headers that the caller may
+ * not read, so they are requested separately, which turns a missing permission into an error.
  *
- * @param asksForTags asks also when the headers count no tags
- * @param here the lock of our copy
+ * @param asksForTags requests the tags even when the headers report none
+ * @param here the Object Lock state of our copy
  */
 export async function attributesIn(
   bucket: SourceBucket,

@@ -8,7 +8,7 @@ export async function connectAmqp({ url, topic }: BrokerAddress): Promise<Broker
   connection.on('error', () => undefined);
   const channel = await connection.createConfirmChannel();
   channel.on('error', () => undefined);
-  // The broker also confirms a message that reaches no queue. It returns that message first.
+  // AMQP confirms even unroutable messages, but first sends `return`. Treat that as a failure.
   let unrouted: Error | null = null;
   channel.on('return', () => {
     unrouted = new Error(`no queue takes the routing key ${topic}`);

@@ -8,7 +8,7 @@ export async function connectNats({ url, topic }: BrokerAddress): Promise<Broker
     import('@nats-io/jetstream'),
   ]);
   const { username, password } = credentialsOf(url);
-  // The library passes only a name to Node's check of the certificate, and no address.
+  // Set `host`, as the NATS client does not pass an IP address on to Node's certificate check.
   const tls: object = { host: ipAddressOf(url) };
   const connection = await connect({
     servers: [url.host, ...url.searchParams.getAll('broker')],

@@ -45,9 +45,8 @@ const BUCKETS_PER_FILE = 1_000;
 const MIB = 1024 * 1024;
 const FILE_LENGTH_MAX = 8 * MIB;
 /**
- * Limits on an audit's lists of who can access each bucket, in characters of JSON. Accounts get
- * equal shares, and so do an account's buckets, so one large policy cannot truncate other lists. An
- * API `response` gets less than a written `report`, because it is held in memory.
+ * Size limits, in JSON characters, for an audit's lists of who can access each bucket. Each limit
+ * is divided equally among accounts and their buckets, so one large policy cannot crowd out others.
  */
 const REACH_LENGTH_MAX = {
   bucket: 4 * MIB,
@@ -68,7 +67,7 @@ export interface AuditSchedule {
 }
 
 interface AuditAccess extends Pick<DeliveryContext, 'metadata' | 'view' | 'clock'> {
-  /** The identities, in a process that watches them. Others fetch them from the root leader. */
+  /** Returns the cached IAM identities. If absent, they are fetched from the root leader. */
   readonly identities?: () => IdentitySnapshot;
   readonly signal?: AbortSignal;
 }
@@ -147,14 +146,14 @@ export async function* auditBuckets(
           (name) => targets.find(name, accountId) === null,
         ),
       }));
-      // Check the untruncated grants, so that a tenant cannot hide one by padding its policy.
+      // Use all grants, not the report's truncated list, so that a padded policy cannot hide one.
       const findings = await task.run(() => findingsOf({ ...facts, reach: grants }, baseline));
       yield { ...facts, findings };
     }
   }
 }
 
-/** True on a new day, and when the last report is from a clock that was ahead. */
+/** True if the last bucket audit report is from an earlier day, or is dated in the future. */
 export function isAuditDue(writtenMs: number, nowMs: number, dayMs: number): boolean {
   return (
     Math.floor(nowMs / dayMs) > Math.floor(writtenMs / dayMs) || isFutureDated(writtenMs, nowMs)
@@ -228,7 +227,7 @@ async function kmsKeyOf(
   keyring: Keyring,
 ): Promise<BucketFacts['kmsKey']> {
   const name = encryptionOf(bucket).keyId;
-  // The cluster creates its own keys at their first use.
+  // Skip managed keys: they are created on first use, so a missing one is not a problem.
   if (name === undefined || name.includes('alias/aws/')) return null;
   try {
     const { keyId, state } = await keyring.resolve(accountId, name);

@@ -1,4 +1,4 @@
-/** Judges the facts of a bucket, by good practice and by the operator's baseline. Pure. */
+/** Audits a bucket's settings against best practice and the operator's required values. Pure. */
 import { lookUp } from '@azimuth/common';
 import { sumAmounts } from '@azimuth/records';
 import type { Amount, MeteredUsage } from '@azimuth/records';
@@ -138,7 +138,7 @@ const FIXES: {
     ),
 };
 
-/** The words for each value of a setting. They follow "it has". */
+/** How an audit finding describes each value of a bucket setting, after the words "it has". */
 const PHRASES: {
   readonly [Name in keyof Settings]: Readonly<Record<`${Settings[Name]}`, string>>;
 } = {

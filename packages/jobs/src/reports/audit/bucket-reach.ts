@@ -45,11 +45,10 @@ export class BucketReach {
   }
 
   /**
-   * `grants` has all that the policy and the ACL of the bucket allow, and so all access from
-   * outside its account. `reach` adds the policies of the owner's users and roles, but may be
-   * truncated. ACLs of single objects are not read. An inventory lists them.
-   *
-   * @param lengthMax the size of `reach`, in characters of JSON
+   * Lists who can access a bucket, ignoring object ACLs. `grants` is what the bucket's policy and
+   * ACL allow, which includes all access from other accounts. `reach` adds what the IAM policies of
+   * the owner's users and roles allow.
+   * @param lengthMax truncates `reach` to this many characters of JSON
    */
   async of(bucket: BucketRecord, lengthMax: number) {
     const grants = await this.#task.run(() => this.#grantsOf(bucket));

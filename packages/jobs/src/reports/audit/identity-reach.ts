@@ -9,7 +9,7 @@ import { conditionsOf, firstLimits, RIGHTS, rightsOf } from './reach';
 import type { Reach, Right } from './reach';
 
 interface Holder {
-  /** The users, or the role, to whom the holder's policies apply. Never empty. */
+  /** Whom the policies of this user, IAM group or role apply to. Never empty. */
   readonly members: Pick<Reach, 'who' | 'accountId' | 'limits'>[];
   readonly denials: readonly string[];
 }
@@ -29,15 +29,14 @@ interface Rule extends Pick<Policy, 'attachments'> {
 /**
  * An index from buckets to the users and roles of one account whose policies name them. Pure.
  *
- * A1 It is linear in what the account stores. Statements, attachments and members are linked, and
- *    never multiplied out: 60 KB of policies can have millions of combinations.
- * A2 A lookup visits only rules that yield a result, so a caller bounds its cost by stopping.
+ * A1 Its size is linear in the account's IAM records. It never expands statements × attachments ×
+ *    members, since 60 KB of policies can have millions of such combinations.
+ * A2 A lookup's cost is proportional to the results that the caller consumes.
  */
 export class IdentityReach {
   readonly #identities: IdentitySnapshot;
   /** Compiles policies without caching them, because each is compiled only once. */
   readonly #compiler = new PolicyCache(0);
-  /** The managed policies indexed so far, by ARN. */
   readonly #managed = new Map<string, Policy>();
   /** Allow rules by resource ARN prefix; see `scopesOf`. */
   readonly #rules = new Map<string, Rule[]>();
@@ -135,8 +134,8 @@ function* reachOf({ rights, conditions, attachments }: Rule): Generator<Reach> {
 }
 
 /**
- * The statement may name a bucket when `arn:aws:s3:::BUCKET/` begins with one of these scopes.
- * Only the text before the first wildcard or variable can rule a bucket out.
+ * Returns the literal ARN prefixes of a statement's resources, cut off after the bucket name. The
+ * statement can apply to a bucket only if `arn:aws:s3:::BUCKET/` starts with one of them.
  */
 function scopesOf({ resource }: Statement): readonly string[] {
   if (resource === null || resource.isNegated) return [''];

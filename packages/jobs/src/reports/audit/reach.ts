@@ -1,4 +1,4 @@
-/** One way in which a principal may reach a bucket, and how a statement translates to it. Pure. */
+/** Derives from policy statements which access a principal has to a bucket, for audits. Pure. */
 import { matchesPattern } from '@azimuth/iam';
 import type { Statement } from '@azimuth/iam';
 
@@ -56,7 +56,7 @@ export function conditionsOf({ conditions }: Statement): readonly string[] {
   return firstLimits(conditions.map(({ key }) => `a condition on ${truncateLabel(key)}`));
 }
 
-/** Deduplicates and truncates a list of restrictions, which can only overstate the access. */
+/** Deduplicates and truncates a grant's restrictions. Omitting some never hides any access. */
 export function firstLimits(limits: readonly string[]): readonly string[] {
   const distinct = [...new Set(limits)];
   return distinct.length > LIMITS_MAX ? [...distinct.slice(0, LIMITS_MAX), MORE_LIMITS] : distinct;

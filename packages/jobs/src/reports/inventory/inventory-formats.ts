@@ -3,10 +3,8 @@ import { encodeKey } from '@azimuth/s3-protocol';
 
 import type { Cell, Column } from './inventory-columns';
 
-/** One cell for each column. */
 export type Row = readonly Cell[];
 
-/** One data file while it is written. */
 export interface DataFile {
   add(rows: readonly Row[]): Promise<void> | void;
   /** An upper bound on the file's memory use. */

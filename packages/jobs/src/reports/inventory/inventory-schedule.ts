@@ -20,8 +20,8 @@ const RUN_PREFIX = 'inventory-run/';
 /** Delay before an inventory runs again after its outcome could not be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
 /**
- * A bucket with over `fromInventories` inventories pauses `msForEach` per inventory after storing a
- * run's outcome, because each such write makes every node reload all of them.
+ * Storing an inventory's outcome makes every node reload all inventories of its bucket. So a bucket
+ * with more than `fromInventories` of them then pauses for `msForEach` per inventory.
  */
 const PAUSE = { fromInventories: 16, msForEach: 5 };
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
@@ -73,7 +73,7 @@ export async function requestInventory(
 export class InventorySchedule {
   readonly #reports: ReportContext;
   readonly #buckets = new BucketSchedule((bucket) => bucket);
-  /** The due times by id. They are computed once for each state of a bucket. */
+  /** When each inventory is due, by inventory id. Cached until the bucket's record changes. */
   #dueTimes = new WeakMap<BucketRecord, Map<string, number>>();
   #lastMs = 0;
 
@@ -100,7 +100,7 @@ export class InventorySchedule {
     });
   }
 
-  /** A bucket's due times by inventory id. A deleted one is due at once, to remove its outcome. */
+  /** Due times by inventory id. A deleted inventory is due now, to clean up its stored result. */
   #dueTimesOf(bucket: BucketRecord): Map<string, number> {
     let times = this.#dueTimes.get(bucket);
     if (times === undefined) {
@@ -129,7 +129,7 @@ export class InventorySchedule {
       if (length > PAUSE.fromInventories) await clock.sleep(PAUSE.msForEach * length, signal);
     } catch (error) {
       if (hasCode(error, 'CANCELLED')) return;
-      // Back off longer on a client error, or an account over its quota would rerun it endlessly.
+      // Each retry reruns the inventory, so wait longer after a lasting 4xx error such as a quota.
       const pauseMs = toS3Error(error).status < 500 ? RETRY_MS.max : UNSTORED_PAUSE_MS;
       this.#dueTimesOf(view.knownBucket(name) ?? bucket).set(id, clock.wallMs() + pauseMs);
       logger.warn(

@@ -46,7 +46,7 @@ export type LogEntry = Readonly<
   Partial<Record<(typeof FIELDS)[number], string | number | null | undefined>>
 >;
 
-/** The resource in the name of an operation, by the first of these parameters in a request. */
+/** Maps a query parameter to RESOURCE in the logged `REST.METHOD.RESOURCE`. First match wins. */
 const RESOURCES = Object.entries({
   uploadId: 'UPLOAD',
   delete: 'MULTI_OBJECT_DELETE',

@@ -33,7 +33,7 @@ interface LogFile {
   sizeBytes: number;
   /** When the file must be delivered, by the monotonic clock. */
   dueMs: number;
-  /** The object key, set at the first attempt. It closes the file, so retries are idempotent. */
+  /** The object key, set at the first delivery attempt. No lines are added after that. */
   key?: string;
 }
 
@@ -78,7 +78,7 @@ export class AccessLogs {
     ];
   }
 
-  /** The deliveries of the files that are due, or of all. */
+  /** Returns a delivery task for each access log file that is due or, with `isAll`, for each. */
   due(isAll = false): readonly Partition[] {
     const nowMs = this.#reports.context.clock.monotonicMs();
     return [...this.#files.values()]
@@ -150,7 +150,7 @@ export class AccessLogs {
         'cannot deliver an access log',
       );
       file.dueMs = context.clock.monotonicMs() + RETRY_MS;
-      // The logs for a target that refuses them must not take the memory of other buckets.
+      // Drop logs that the target bucket rejects, so that they do not fill the shared buffer.
       const isTemporary = signal.aborted || toS3Error(error).status >= 500;
       if (isTemporary && nowMs - file.firstMs < KEPT_MS_MAX) return;
       count('access-log', 'dropped', lines.length);

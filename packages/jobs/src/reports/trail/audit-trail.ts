@@ -35,7 +35,7 @@ export interface TrailSettings {
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
-  /** A counter raised to check liveness. Each gateway that can write the trail echoes it. */
+  /** Incremented to test the audit trail. Each gateway that can write the trail reports it back. */
   readonly probe: number;
 }
 
@@ -51,7 +51,7 @@ interface Chain {
   readonly id: string;
   readonly trailId: string;
   end: ChainEnd;
-  /** The last liveness check number confirmed, by a successful delivery or by having none due. */
+  /** The last audit trail probe that was acknowledged, after delivering any pending events. */
   probe: number;
   /** The file being delivered. A retry sends the same text, so the chain never forks. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
@@ -104,7 +104,8 @@ export class AuditTrail {
 
   #enqueue(accountId: string, text: string, isChange: boolean): void {
     const { clock } = this.#reports.context;
-    // A flood must hide neither the events of other accounts nor a change of permissions.
+    // Cap each account's queued events, so that its flood cannot crowd out other accounts.
+    // Configuration changes have a higher cap, so that a flood cannot hide them.
     if (!this.#quota.fits(accountId, text.length, isChange ? 'overhead' : 'share')) {
       this.#droppedEvents += 1;
       this.#reports.count('audit-trail', 'dropped');
@@ -118,7 +119,10 @@ export class AuditTrail {
         : Math.min(this.#dueMs, clock.monotonicMs() + this.#intervalMs);
   }
 
-  /** Delivers the events when they are due or the gateway stops, and acknowledges probes. */
+  /**
+   * Writes the buffered audit events if they are due or the gateway is stopping (`isLast`). Also
+   * acknowledges the liveness probe that audit trail verification sends.
+   */
   async flush(signal: AbortSignal, isLast = false): Promise<void> {
     const { count, logger } = this.#reports;
     const settings = this.#documents.settings.all().get(TRAIL_NAME) ?? this.#settings;
@@ -154,7 +158,7 @@ export class AuditTrail {
 
   async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // Leave the shared outbox alone while our deliveries fail: another gateway may succeed.
+    // Claim no more shared audit events while our deliveries fail: another gateway may succeed.
     if (this.#claimed !== null || this.#chain?.unsent != null) return;
     this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
     if (this.#claimed === null) return;
@@ -172,7 +176,7 @@ export class AuditTrail {
     for (let left = this.#waiting.length; left > 0;) {
       chain.unsent ??= this.#nextFile(chain);
       const { end, records, droppedEvents } = chain.unsent;
-      // Record the chain's new end first: a crash then shows as a missing file, not a forged one.
+      // Record the file's hash before sending it, so a crash leaves no file that looks forged.
       await this.#anchor(chain, end, false);
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');

@@ -10,14 +10,14 @@ const fileSchema = z.object({
   Records: z.array(z.unknown()),
 });
 
-/** The number of files of a chain, and the SHA-256 and the time of the last one. */
+/** The end of an audit log hash chain: its file count, and its last file's SHA-256 and time. */
 export type ChainEnd = Readonly<z.infer<typeof endSchema>>;
 export const EMPTY_CHAIN: ChainEnd = { length: 0, hash: '', timeMs: 0 };
 
 /** A hash chain's end, stored in the metadata so that truncation can be detected. */
 export interface ChainAnchor extends ChainEnd {
   readonly trailId: string;
-  /** True once the gateway has ended the chain cleanly. It stays false after a crash. */
+  /** True once the gateway has closed this audit log hash chain. It stays false after a crash. */
   readonly isClosed: boolean;
   /** The last liveness probe that the gateway has acknowledged. */
   readonly probe: number;
@@ -28,7 +28,7 @@ export interface TrailFile {
   readonly end: ChainEnd;
 }
 
-/** Builds a chain's next file from JSON-encoded records. */
+/** Builds the next audit trail file of a hash chain from JSON-encoded events. */
 export function nextTrailFile(
   chain: z.infer<typeof fileSchema>['chain'],
   records: readonly string[],
@@ -88,8 +88,9 @@ export async function verifyTrail(
 }
 
 /**
- * Finds gateways that stopped writing the audit trail, which intact files cannot reveal. Each open
- * hash chain must have echoed the liveness counter `probe`, unless its gateway began a later chain.
+ * Finds gateways that have stopped writing the audit trail. A live gateway copies the counter
+ * `probe` into the anchor of its latest hash chain, so an open chain with a lower value has
+ * stopped.
  *
  * @param isExpected false for a time outside the period being verified.
  */

@@ -30,7 +30,7 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
-/** True for a verifier's liveness check. Auditing it would outdate the copy being verified. */
+/** True for a successful probe by the audit trail's verifier, which must not itself be audited. */
 export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
   return operation === 'ProbeAuditTrail' && errorCode === undefined;
 }

@@ -6,7 +6,7 @@ import { isTrailProbe } from './trail-event';
 import type { PrivilegedCall } from './trail-event';
 
 const NAME = 'default';
-/** Maximum bytes of queued audit events: several hundred calls, half a metadata record's limit. */
+/** Maximum bytes of queued audit events (several hundred): half the metadata record size limit. */
 const OUTBOX_BYTES_MAX = 128 * 1024;
 /** How long a gateway's claim on the outbox lasts before another may take over. */
 const CLAIM_MS = 60_000;

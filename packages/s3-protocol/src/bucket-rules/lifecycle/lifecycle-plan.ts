@@ -164,7 +164,7 @@ export class LifecyclePlanner {
   #ofClass(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (isMonitored(head)) return this.#ofTiers(head, nowMs);
     if (!isArchived(head) || head.transitionedMs !== undefined) return [];
-    // An upload to an archive class is rewritten as an archive later, so the PUT is fast (S-11).
+    // A PUT to an archive class is stored normally, for speed. Plan its conversion now (S-11).
     const effect = { kind: 'transition', storageClass: head.storageClass } as const;
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }
@@ -216,7 +216,8 @@ export function lifecycleStamp(head: VersionHead): string {
     accessTier,
     accessedMs,
     restore?.tier,
-    // Stops a transition that copied plaintext from replacing a version encrypted meanwhile.
+    // Encrypting a version must change its stamp, or a running transition would replace it with a
+    // plaintext copy.
     ...(head.encryption === undefined ? [] : ['encrypted']),
   ]);
 }
@@ -238,8 +239,8 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
 }
 
 /**
- * Drops transitions that S3 forbids (L-13). Also drops those that are outranked by, and due no
- * later than, a rule's transition to the version's current storage class (L-14).
+ * Drops the transitions that S3 forbids (L-13). If a rule targets the version's current storage
+ * class, also drops lower-priority transitions that are due no later than that rule's (L-14).
  */
 function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
   const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;

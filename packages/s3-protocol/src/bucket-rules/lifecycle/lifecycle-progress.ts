@@ -3,7 +3,6 @@ import type { LifecycleProgress, BucketScan } from '@azimuth/records';
 import { midnightAfter } from './days';
 import type { PlannedVersion } from './lifecycle-plan';
 
-/** The initial totals of a lifecycle scan. */
 export const NO_PROGRESS: LifecycleProgress = {
   rules: '',
   versions: 0,

@@ -9,7 +9,7 @@ import type { ByteRange } from './range';
 export interface CopySource {
   readonly bucket: string;
   readonly key: string;
-  /** The key with a space for each `+`, as in HTML forms; null when the key has no `+`. */
+  /** Fallback key with each `+` decoded as a space, as in HTML forms; null if there is no `+`. */
   readonly spacedKey: string | null;
   readonly versionId: string | null;
 }

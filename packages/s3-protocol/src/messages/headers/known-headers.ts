@@ -50,7 +50,7 @@ const OBJECT_STEPS = [
   ...['UploadPart', 'UploadPartCopy', ...UPLOAD_ENDS],
 ];
 
-/** Headers, and the only writes that accept them. */
+/** Pairs of request headers and the only write operations on which they are allowed. */
 const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonly string[]])[] = [
   [['if-match'], [...OBJECT_WRITES, 'DeleteObject']],
   [['if-none-match'], OBJECT_WRITES],
@@ -68,7 +68,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   ],
   [amz('copy-source'), COPIES],
   [amz('copy-source-range'), ['UploadPartCopy']],
-  // Clients repeat these on every step of a multipart copy. Only part copies need to check them.
+  // Clients send copy source headers with every request of a multipart copy, so all accept them.
   [
     [...CUSTOMER_KEY, ...CONDITIONS].map((name) => `x-amz-copy-source-${name}`),
     [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS],

@@ -50,7 +50,7 @@ export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPe
   });
 }
 
-/** Parses another store's event hold. Its timestamp is 0, so any local change wins a merge. */
+/** Parses an event hold read from another S3 store. `changedMs` is 0, so local changes prevail. */
 export function eventHoldIn(
   status: unknown,
   textOf: (unit: LockPeriod['unit']) => unknown,

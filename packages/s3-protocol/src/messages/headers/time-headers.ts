@@ -1,8 +1,8 @@
-/** Azimuth's request header for point-in-time reads. See docs/operations/rewind.md. */
 import { parseIsoDate } from '../http-date';
 import { invalidArgument } from '../s3-error';
 import type { Headers } from './headers';
 
+/** Azimuth's request header for point-in-time reads. See docs/operations/rewind.md. */
 export const AT_HEADER = 'x-amz-azimuth-at';
 export const COPY_SOURCE_AT_HEADER = 'x-amz-azimuth-copy-source-at';
 

@@ -52,7 +52,7 @@ export function xmlDocument(name: string, children: readonly (XmlFragment | null
   return `${XML_DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${render(children)}</${name}>`;
 }
 
-/** A whole response document of S3 Control. */
+/** Renders a response document in the XML namespace of AWS's S3 Control API. */
 export function controlDocument(name: string, children: readonly (XmlFragment | null)[]): string {
   return `${XML_DECLARATION}<${name} xmlns="${CONTROL_NAMESPACE}">${render(children)}</${name}>`;
 }

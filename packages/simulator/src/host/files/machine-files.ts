@@ -14,7 +14,6 @@ const CAPACITY_BYTES = 1024 ** 4;
 /** A copy of a file or a directory. Hard links share one `FileContent`. */
 export type FileTree = FileContent | ReadonlyMap<string, FileTree>;
 
-/** The result of resolving a path. */
 interface Location {
   readonly volume: Volume;
   /** The directory entries along the path, from the volume's root. Empty for that root. */

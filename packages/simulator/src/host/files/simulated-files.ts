@@ -154,7 +154,7 @@ export class SimulatedFiles implements FileSystem {
     if (replaced.entries.some((each) => each.directory === inode))
       throw systemError('EINVAL', from);
     if (replaced.inode !== undefined) this.#requireRemovable(to, inode.kind);
-    // Order a move after the creation of its parent directories, or a power loss could orphan it.
+    // Persist a cross-directory rename after its parents, or a power loss could orphan the file.
     const isMove = source.directory !== target.directory;
     volume.changeEntries(
       [

@@ -3,7 +3,6 @@ import type { Clock } from '@azimuth/common';
 import { systemError } from './system-error';
 import type { FileOperation, Volume } from './volume';
 
-/** What the file system needs of a `SimulatedProcess`. */
 export interface CallingProcess {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly isAlive: boolean;

@@ -30,7 +30,7 @@ interface EntryChange extends Entry {
   readonly inode: Inode | undefined;
 }
 
-/** Directory changes that persist atomically, after earlier transactions with any of `keys`. */
+/** Atomic directory changes. Transactions that share one of `keys` become durable in order. */
 interface Transaction {
   readonly changes: readonly EntryChange[];
   readonly keys: readonly string[];
@@ -44,7 +44,6 @@ export class Volume {
   readonly device: number;
   readonly root = new DirectoryInode(1);
   capacityBytes: number;
-  /** The latency range of a sync. */
   syncMs = { min: 0.5, max: 4 };
   readonly #random: Random;
   readonly #faults = new Set<FileFault>();
@@ -131,7 +130,7 @@ export class Volume {
     return new DirectoryInode((this.#lastInode += 1));
   }
 
-  /** Adds or removes a name or a descriptor of a file. */
+  /** Changes a file's count of links and open descriptors. At 0, its space is freed. */
   reference(inode: Inode | undefined, step: 1 | -1): void {
     if (inode?.kind !== 'file') return;
     if (inode.referenceCount === 0) this.#usedBytes += inode.content.sizeBytes;
@@ -176,7 +175,7 @@ export class Volume {
   /** Drops the page cache. No file may be open. */
   losePower(): void {
     const lostKeys = new Set<string>();
-    // The journal of ext4 keeps a prefix. Other file systems keep any subset.
+    // Keep a prefix of the unsynced directory changes (like ext4), or else a random subset.
     const isOrdered = this.#random.below(2) === 0;
     const prefix = this.#random.below(this.#journal.length + 1);
     for (const [index, each] of this.#journal.splice(0).entries()) {

@@ -86,7 +86,7 @@ export class LsmFiles {
     await this.#removeObsolete();
   }
 
-  /** Merges all tables into one. Returns the content, which now shows any corruption of them. */
+  /** Merges all tables into one. Returns the content as reread from disk, with any corruption. */
   async compact(): Promise<OrderedMap> {
     const content = await this.load();
     await this.#commit([...this.tables.keys()], await this.#writeTable([...content.entries()]));

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 
 let state = { seed: 0, count: 0 };
 
-/** Restarts the sequence, so that a replay stores the same ciphertext. */
+/** Seeds `secureBytes`, so that replaying a simulation produces the same ciphertext. */
 export function seedSecureBytes(seed: number): void {
   state = { seed, count: 0 };
 }

@@ -65,7 +65,7 @@ export class Session {
     }
   }
 
-  /** Schedules the next ping if it could fail. Call it when a fault hits the connection. */
+  /** Schedules a keepalive ping. Pings are simulated only while a fault affects the connection. */
   keepAlive(): void {
     if (this.#cancelTimer !== null || !this.#mayPing() || !this.#connection.isImpaired) return;
     const { pingIntervalMs } = this.#options;

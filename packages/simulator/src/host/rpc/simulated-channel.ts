@@ -24,7 +24,6 @@ type State =
   | { readonly kind: 'ready'; readonly session: Session }
   | { readonly kind: 'backoff'; readonly cancel: () => void };
 
-/** Receives the connected session, or the reason why there is none. */
 type Waiter = (outcome: Session | string) => void;
 
 /** A channel with the connectivity states of the `pick_first` policy of grpc-js. */
@@ -99,7 +98,7 @@ export class SimulatedChannel implements Channel {
     this.#state = { kind: 'closed' };
     this.#settle('the channel is closed');
     if (state.kind === 'backoff') state.cancel();
-    // Like grpc-js, do not abort a pending handshake: if it times out, the next one gets longer.
+    // Like grpc-js, let a pending handshake run on, so its timeout can extend the next one's limit.
     if (state.kind === 'ready') state.session.drain();
   }
 

@@ -69,7 +69,6 @@ export class Stream {
     this.#clock.defer(() => this.#read());
   }
 
-  /** Ends the call at both ends. */
   end(status: CallStatus): void {
     if (this.#isOpen) this.#owner.send({ kind: 'end', id: this.#id, status });
     this.#finish(status);

@@ -64,7 +64,7 @@ const GENERATED_ID_BYTES = 18;
  */
 export function parseLifecycleRules(document: Buffer, random: Random): readonly LifecycleRule[] {
   const root = parseXml(document);
-  // Some SDKs name the root after the shape in the service model.
+  // Some SDKs name the root element `BucketLifecycleConfiguration`, so accept that too.
   if (root.name !== `Bucket${ROOT}`) requireRoot(root, ROOT);
   requireShape(root, elements({ Rule: required(RULE, RULES_MAX) }));
   return root.children.map((rule) => parseRule(rule, random));

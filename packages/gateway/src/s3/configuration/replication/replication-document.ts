@@ -178,7 +178,6 @@ function parseFilter(
   parent: XmlElement,
 ): Pick<ReplicationRule, 'tags' | 'excluded'> & { readonly prefix: string | null } {
   const and = child(parent, 'And');
-  // `And` is for two or more conditions.
   if (and !== ABSENT && and.children.length < 2) throw malformedXml();
   const conditions = and === ABSENT ? parent : and;
   const tags = childrenNamed(conditions, 'Tag');

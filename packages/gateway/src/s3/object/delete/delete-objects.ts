@@ -80,7 +80,6 @@ export const deleteObjects: Operation = {
         const deletion = { bucket, isQuiet, deletable, request };
         return Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));
       };
-      // Passing `signal` stops the remaining batches when the client disconnects.
       const done = await context.bulkDeletes.run(run, sender, batch.length, signal);
       results.push(...done);
     }

@@ -32,7 +32,8 @@ export async function writeFormFile(
 ): Promise<WrittenBody> {
   const bodyDigests = await BodyDigests.open(options.digests);
   const file = new FileSource(form, range, bodyDigests);
-  // Neither blob may be small enough for inline storage: a version is either inline or in blobs.
+  // The file's size is unknown, so write the bytes that it must have as one blob, and the rest as a
+  // second. Both must exceed the inline limit, as this version cannot mix inline data and blobs.
   const { inlineBytesMax } = context.view.map().settings;
   const certainBytes = requestBytes - FORM_BYTES_MAX - (inlineBytesMax + 1);
   if (certainBytes > range.maxBytes || certainBytes > UPLOAD_SIZE_BYTES_MAX) {
@@ -47,7 +48,7 @@ export async function writeFormFile(
       parts.push((await context.dataPath.write(source, write)).data);
     }
     const rest = await file.readRest();
-    // A file this short means that the form's other content exceeds its size limit.
+    // So few bytes remain only if the form's content besides the file exceeds `FORM_BYTES_MAX`.
     if (parts.length > 0 && rest.length <= inlineBytesMax) {
       throw new S3Error('MaxPostPreDataLengthExceededError');
     }
@@ -102,7 +103,7 @@ class FileSource {
     let missingBytes = sizeBytes;
     while (missingBytes > 0) {
       const piece = await this.#next();
-      // The file is shorter than expected, so the rest of the form is longer than its limit.
+      // `sizeBytes` assumes form fields of maximum size, so a shorter file means they exceed it.
       if (piece === null) throw new S3Error('MaxPostPreDataLengthExceededError');
       const wanted = piece.subarray(0, missingBytes);
       if (wanted.length < piece.length) this.#left = piece.subarray(wanted.length);

@@ -17,7 +17,6 @@ import type { Headers, PostFormReader } from '@azimuth/s3-protocol';
 
 import { CONTENT_HEADERS } from '../../headers/object-headers';
 
-/** POST form fields by lower-case name. */
 export type FormFields = ReadonlyMap<string, string>;
 
 const FILENAME_VARIABLE = '${filename}';

@@ -142,7 +142,7 @@ function checkPolicy(
 ): FileSizeRange {
   const bucket = required(request.bucket, 'bucket name');
   const policy = fields.get('policy');
-  // The bucket field is always set, so a policy without a condition for it allows no upload.
+  // Add `bucket` to the checked fields, so that a policy without a bucket condition is rejected.
   const range =
     policy === undefined
       ? { minBytes: 0, maxBytes: Number.MAX_SAFE_INTEGER }

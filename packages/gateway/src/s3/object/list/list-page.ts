@@ -58,7 +58,7 @@ export async function listPage(
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
   if (asOf !== undefined) return listPageAt({ ...common, ...asOf, after, limit }, signal, context);
-  // During an import, list the old store first: a key written here meanwhile is then found locally.
+  // List the import source before our index, so that a key written here meanwhile is not missed.
   const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {

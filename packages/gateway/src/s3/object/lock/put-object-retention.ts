@@ -32,7 +32,7 @@ export const putObjectRetention = putLockOperation('PutObjectRetention', (root, 
   const untilMs = parseDate(root, nowMs);
   const changedMs = Math.floor(nowMs);
   if (status === 'OFF') {
-    // A duration sent with an event hold release can only extend the retention (O-31).
+    // When releasing an event hold, retain until the later of the given date and duration (O-31).
     const endMs = Math.max(untilMs, period === undefined ? 0 : changedMs + periodMsOf(period));
     return { retention: { mode, untilMs: endMs }, releasesEventHold: true };
   }

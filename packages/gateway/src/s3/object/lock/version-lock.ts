@@ -160,7 +160,7 @@ export function requireDigestForLock(
   { allowLockWithoutDigest }: Pick<OperationContext, 'allowLockWithoutDigest'>,
 ): void {
   if (allowLockWithoutDigest === true) return;
-  // The parts of a replica are checked against the digests of their source.
+  // A replica needs no digest header: its parts are verified against the source's digests.
   if (contentMd5 !== null || checksum !== null || attributes.replica !== undefined) return;
   if (!hasLock(attributes) && defaultRetentionOf(bucket) === null) return;
   throw invalidRequest(

@@ -72,7 +72,6 @@ export async function openBody(
 ): Promise<ResponseBody> {
   const sizeBytes = range.to - range.from;
   const write = (sink: ByteSink): Promise<void> => read(range, sink);
-  // Inline bytes were loaded with the version, so their read does not wait.
   const isLoaded = sizeBytes === 0 || stored?.blobs.length === 0;
   return { kind: 'bytes', sizeBytes, write: isLoaded ? write : await primeRead(write, signal) };
 }

@@ -69,7 +69,7 @@ function whole(range: ByteRange, checksum: StoredChecksum | null): ObjectSelecti
   return { status: 200, range, headers: Object.assign(headers, checksumResponseHeaders(checksum)) };
 }
 
-/** Selects a range or part with status 206, as AWS does. An empty one has status 200. */
+/** Describes the 206 response for a range or part. An empty range gets status 200 instead. */
 function partial(
   range: ByteRange,
   sizeBytes: number,
@@ -110,7 +110,7 @@ function selectPart(
   return { ...selection, headers };
 }
 
-/** A part, and its offset in the body that holds it. */
+/** A part of a multipart object. `from` is its byte offset in the body. */
 export interface LocatedPart extends Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> {
   readonly from: number;
 }

@@ -101,7 +101,7 @@ function parseRestoreRequest(
     throw new S3Error('GlacierExpeditedRetrievalNotAvailable');
   const days = childText(root, 'Days');
   if (head.storageClass === INTELLIGENT_TIERING) {
-    // Intelligent-Tiering restores never expire. `days` matters only after a move to DEEP_ARCHIVE.
+    // These restores never expire. `days` applies only if the object transitions to DEEP_ARCHIVE.
     if (days === null) return { tier, days: 1 };
     throw invalidArgument(
       'Days cannot be specified for objects in INTELLIGENT_TIERING',

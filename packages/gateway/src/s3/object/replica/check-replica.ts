@@ -40,7 +40,7 @@ export function invalidAttributeOf(
 ): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  // Unlike other times, a "replicated up to" time may not use the future limit `horizonMs`: it
+  // `horizonMs` permits future-dated versions, but not a future "replicated up to" time, which
   // would claim that versions not yet written have arrived.
   const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
   const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);

@@ -69,7 +69,7 @@ export function receivedEncryption(
 ): VersionEncryption | undefined {
   if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return undefined;
   if (!headers.has(REPLICA_HEADER)) throw invalidRequest('Only a replica arrives as ciphertext.');
-  // Policies infer the encryption type from the SSE headers, so these must indicate SSE-C.
+  // Require headers that say SSE-C, as policy conditions read the encryption type from them.
   refuseEncryptionChoice(headers);
   if (headers.get(`${CUSTOMER}algorithm`) !== 'AES256' || headers.has(`${CUSTOMER}key`)) {
     throw invalidRequest('A ciphertext comes with the algorithm of SSE-C, and without its key.');

@@ -135,7 +135,7 @@ async function findSpaced(
   if (spacedKey === null) return null;
   const { access, bucketRecord, decision, key } = request;
   const target = locateObject(required(bucketRecord, 'bucket'), required(key, 'key'), context);
-  // The write was authorized for the source with the `+`. A policy may forbid this other source.
+  // Authorize the write again: a policy may allow the source key with `+`, but not with spaces.
   const conditions = { 's3:x-amz-copy-source': copySourceNames(bucket.name, spacedKey) };
   await decision.require((object) =>
     access.require('s3:PutObject', objectTarget(target, null, object), conditions),

@@ -110,7 +110,7 @@ async function refuseCopyToItself(
   const mode = version.head.encryption?.mode ?? 'SSE-S3';
   if (choosesEncryption(request.headers, target.bucket) || mode !== 'SSE-S3') return;
   if (given.headers[REDIRECT_HEADER] !== undefined) return;
-  // An explicit storage class counts as a change, even if the object already has it.
+  // A copy onto itself is allowed if it names a storage class, even the object's current one.
   if (given.storageClass !== null) return;
   if (source.versionId !== null || location.asOf !== undefined) {
     const current = await findVersion(target, { versionId: null }, request, context);

@@ -24,10 +24,8 @@ import { subjectOf } from '../../principals/lineage';
 import type { VariableSource } from '../policy-pattern';
 import { OBJECT_TAG } from './condition';
 
-/** All data that conditions and variables of policies can use. */
 export interface ConditionSources {
   readonly request: AccessRequest;
-  /** ARN of a session's role. */
   readonly roleArn: string | null;
   readonly region: string;
   /** Account id of the bucket's owner. Null for actions without a bucket. */
@@ -114,7 +112,7 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
   [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
   ['iam:PermissionsBoundary', currentBoundary],
-  // Multipart operations that only prepare an object override this key with `false`.
+  // Multipart requests that do not yet create the object override this key with `false`.
   [
     's3:ObjectCreationOperation',
     ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
@@ -161,7 +159,7 @@ export function isRequestKey(key: string): boolean {
 /** Returns the values of a condition key, by lower-case name. They are read only when needed. */
 export function conditionContext(sources: ConditionSources): VariableSource {
   return (key) => {
-    // The values from the operation are more reliable than the headers.
+    // Prefer a value that the S3 operation supplied to one derived from the request headers.
     const given = valuesOf(sources.request.conditions, key);
     if (given !== undefined) return given;
     if (key === COPY_SOURCE) return copySources(sources.request);

@@ -2,7 +2,7 @@ import { matchesPattern, parsePattern, resolvePattern } from '../policy-pattern'
 import type { PolicyPattern, VariableSource } from '../policy-pattern';
 import { IpRanges, parseIpRange } from './ip-range';
 
-/** True when a value of the request matches any value of the policy. */
+/** Tests whether a request's value for a condition key matches any value in the policy. */
 export type ConditionTest = (value: string, variables: VariableSource) => boolean;
 
 export interface ConditionOperator {
@@ -52,8 +52,8 @@ function arnComponents(text: string): string[] | null {
 
 /** Splits an ARN pattern into components before substitution, so variables cannot shift them. */
 function arnPatterns(pattern: PolicyPattern): PolicyPattern[] | null {
-  // The colons in `${aws:username}` do not separate parts of the ARN.
-  // A `${` that never closes matches too, or each of them would search the rest of the text.
+  // Mask the colons in variables such as `${aws:username}`, which do not separate ARN components.
+  // The regex also consumes an unclosed `${`, to avoid quadratic scanning.
   const source = pattern.source.replaceAll(/\$\{[^}]*\}?/g, (text) =>
     text.endsWith('}') ? text.replaceAll(':', '\0') : text,
   );
@@ -120,7 +120,7 @@ const COMPARISONS: Readonly<Record<string, Compare>> = {
   GreaterThanEquals: (requested, limit) => requested >= limit,
 };
 
-/** The entries for an operator, and for its negation if it has one. */
+/** Builds the lookup table entries for a condition operator and its negated form, if any. */
 function named(
   compile: Compile,
   positive: string,

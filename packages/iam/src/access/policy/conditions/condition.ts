@@ -19,7 +19,6 @@ export interface Condition {
   /** The condition key, in lower case because keys are case-insensitive. */
   readonly key: string;
   readonly values: readonly PolicyPattern[];
-  /** Compares a value of the request with the compiled `values`. */
   readonly test: ConditionTest;
   /** The result can differ between the targets of one request, such as keys of DeleteObjects. */
   readonly isAboutTarget: boolean;
@@ -48,7 +47,7 @@ function namesTarget({ parts }: PolicyPattern): boolean {
   return parts.some((part) => part.kind === 'variable' && isTargetKey(part.key));
 }
 
-/** True if all conditions hold. One on an unknown source IP fails closed: true only in a Deny. */
+/** True if all conditions hold. If the source IP is unknown, IP conditions hold only in a Deny. */
 export function conditionsHold(
   conditions: readonly Condition[],
   context: VariableSource,

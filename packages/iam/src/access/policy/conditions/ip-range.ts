@@ -4,7 +4,6 @@ import { normalizedIp } from '@azimuth/common';
 
 type Family = 'ipv4' | 'ipv6';
 
-/** A range of addresses that begin with the same bits. */
 export interface IpRange {
   readonly address: string;
   readonly family: Family;

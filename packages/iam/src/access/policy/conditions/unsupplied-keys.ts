@@ -36,7 +36,7 @@ export function failOpenKeys({ statements }: PolicyDocument): string[] {
   return [...new Set(keys)];
 }
 
-/** Returns a policy that is about to be stored. @throws S3Error MalformedPolicy if it fails open */
+/** Returns `policy` if it has no {@link failOpenKeys}. @throws S3Error MalformedPolicy otherwise */
 export function requireSuppliedKeys(policy: PolicyDocument): PolicyDocument {
   const [key] = failOpenKeys(policy);
   if (key === undefined) return policy;
@@ -75,7 +75,7 @@ function isSupplied(key: string, statement: Statement): boolean {
       : [],
   );
   if (urls.length > 0) return urls.some((url) => key.startsWith(`${url}:`));
-  // A trust policy, which has no resource, sees each claim of a token.
+  // Only trust policies (recognized by having no resource) can test every claim of an OIDC token.
   const seesToken =
     statement.resource === null && principals.some(({ kind }) => kind === 'everybody');
   return !NOT_A_PROVIDER.test(key) && (seesToken || SESSION_CLAIM.test(key));

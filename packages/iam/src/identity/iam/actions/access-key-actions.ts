@@ -36,7 +36,6 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
         ...derivedBy(call, webIdentityOf(call) === null ? nowMs : null),
       };
       if (account.hasAccessKey(accessKeyId)) throw new QueryError('ServiceFailure');
-      // The secret is shown only here, and never again.
       return response([element('AccessKey', keyElements(key, secretKey))], account.put(key));
     },
   },
@@ -100,7 +99,7 @@ function keyResource(call: IamCall): string {
   return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
 }
 
-/** The keys of the role named as `role:NAME`, or null. @throws QueryError NoSuchEntity */
+/** A role's access keys if the call names `role:NAME`, or null. @throws QueryError NoSuchEntity */
 function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
   const role = namedRole(call);
   return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
@@ -115,7 +114,7 @@ function keyIdOf({ parameters }: IamCall): string {
   return parameters.requiredText('AccessKeyId', ACCESS_KEY_ID);
 }
 
-/** Finds a key of the user that the call is about. @throws QueryError */
+/** Finds an access key of the call's target, and checks it may be changed. @throws QueryError */
 function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
   const keys =
     keysOfNamedRole(call) ?? call.account.keysOf(webIdentityOf(call) ?? userNameOrOwn(call));

@@ -9,7 +9,6 @@ import type { HolderName } from '../identity-address';
 import { GROUPS, ROLES, USERS } from '../policy-holder';
 import type { HolderKind } from '../policy-holder';
 
-/** Actions for the managed policies of users, groups and roles. */
 function attachmentActions(holders: HolderKind<HolderName>): IamActions {
   const { entity, resource } = holders;
   const conditions: IamAction['conditions'] = ({ parameters }) =>

@@ -85,7 +85,7 @@ export function ownResource(call: IamCall): string {
   return userName === null ? call.caller.arn : USERS.arnOf(call.account, userName);
 }
 
-/** The record for {@link userNameOrOwn}. @throws QueryError also NoSuchEntity */
+/** The named user, or else the caller; null for the root. @throws QueryError, e.g. NoSuchEntity */
 export function userOrRoot(call: IamCall): UserRecord | null {
   const userName = userNameOrOwn(call);
   return userName === null ? null : call.account.require('user', userName);
