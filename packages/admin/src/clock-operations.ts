@@ -7,7 +7,7 @@ import { flag, writes } from './operation';
 import type { Call } from './operation';
 
 export const CLOCK_OPERATIONS = {
-  /** Declares the present wall time correct, so that expiry follows it at once. Needs `yes`. */
+  /** With `yes`, confirms a wall clock jump as correct, so that data expires by the new time. */
   AcceptClock: writes({ yes: flag }, async (call, { yes }) => {
     const wallMs = Math.floor(call.clock.wallMs());
     if (yes) {
@@ -20,7 +20,7 @@ export const CLOCK_OPERATIONS = {
 
 /**
  * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 gave that reason to
- * future-dated versions, which may replicate once the operator has accepted the clock jump.
+ * versions that seemed future-dated, which they may no longer be after `AcceptClock`.
  */
 async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
   const indexGroups = indexGroupsOf(view.map());

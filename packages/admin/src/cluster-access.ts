@@ -30,13 +30,13 @@ export interface ClusterAccess extends NetworkContext {
   readonly rootKey: Buffer | null;
   /** The access key of the root. Absent when the admin settings do not have it. */
   readonly rootAccessKeyId?: string | undefined;
-  /** True if `rootAccessKeyId` may be wrong, because the server started with other credentials. */
+  /** True if our configured root credentials differ from those that the server started with. */
   readonly isRootAccessKeyUnproven?: boolean | undefined;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
   /** Returns a sentence for each problem that is recorded only in this server's data directory. */
   readonly serverFaults: () => readonly string[];
-  /** True for a path reserved for this server's data. Absent outside `azimuth server`. */
+  /** Tests if a path is reserved for this server's data. Only `azimuth server` provides it. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
   /** Control URL of a development cluster's launcher. Absent in any other cluster. */
   readonly gameDayUrl?: string | undefined;
@@ -56,8 +56,7 @@ export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<C
 }
 
 /**
- * Verifies the configured root key against the cluster. Returns the keys that the cluster needs,
- * with the current encryption key first.
+ * Returns the configured root keys that the cluster needs, concatenated, the current one first.
  *
  * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE if none is recorded
  */

@@ -15,7 +15,7 @@ export interface MetadataResponses {
   readonly statuses: readonly MetadataStatus[];
 }
 
-/** Queries all metadata nodes of the cluster. The settings only provide the first addresses. */
+/** Queries the status of all metadata nodes, including those not listed in `metadataPeers`. */
 export async function queryMetadataNodes(
   { metadata, metadataPeers }: ClusterAccess,
   timeoutMs = RESPONSE_TIMEOUT_MS,
@@ -83,7 +83,7 @@ export function groupsLedBy(
 export interface HaltedGroup extends FailedEntry {
   readonly group: string;
   readonly nodeIds: readonly string[];
-  /** True if the leader has halted too, so that the Raft group serves nothing. */
+  /** True if the leader cannot apply the log entry either, so the Raft group serves nothing. */
   readonly isLeaderHalted: boolean;
 }
 

@@ -9,7 +9,6 @@ export const flag = z.boolean().default(false);
 /** How long an operation waits for background work. The work continues afterwards. */
 export const timeLimitSeconds = z.number().nonnegative().default(86_400);
 
-/** The validated input type for a shape of zod schemas. */
 export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
 export interface Call<Step = never> extends ClusterAccess {
@@ -24,8 +23,8 @@ export interface Call<Step = never> extends ClusterAccess {
 }
 
 /**
- * An admin operation. Its input, result and progress steps are JSON values. It reads no local file
- * and prints nothing, so that a server can offer it.
+ * An admin operation. Its input, result and progress steps are JSON values. It must not read local
+ * files or print, because it may run on a server for a remote caller.
  */
 export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   /** The input schema. It rejects unknown fields. */
@@ -35,8 +34,8 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   /** True if the operation first waits for the cluster map, so that it can use `view`. */
   readonly needsQuorum: boolean;
   /**
-   * True if the operation is not offered on the S3 port, because its caller must prove the cluster
-   * secret, or because none of its progress steps may be lost in transit.
+   * True if the operation needs the cluster secret, and so is refused on the S3 port. Set for
+   * sensitive operations, and for those whose streamed output must not be lost in transit.
    */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;

@@ -4,9 +4,9 @@ import type { Actor, EventRequest, MetadataBudget, Tracking } from '@azimuth/rec
 
 import type { LogTime } from './log-time';
 
-/** The log index and log time of a command's entry. Handlers never read the machine's clock. */
+/** A command's context. Handlers take the time from its log entry, never from the local clock. */
 export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
-  /** The entry's log index, offset after each disaster recovery so that no value is reused. */
+  /** The entry's log index, plus an offset that each disaster recovery raises to avoid reuse. */
   readonly index: number;
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
@@ -14,7 +14,7 @@ export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
   /** Set if the write may overwrite an object that a running import has not copied here yet. */
   readonly mayReplaceUncopied?: true | undefined;
   readonly budget?: MetadataBudget | undefined;
-  /** Start time of the bucket rewind that makes this change, if any. */
+  /** If a point-in-time restore of the bucket makes this change: when that restore started. */
   readonly rewindMs?: number | undefined;
 }
 
@@ -34,8 +34,7 @@ export type CommandHandlers<State, Commands> = {
 };
 
 /**
- * Returns the handler of a command or query. A leader logs only commands that it knows, so an
- * unknown one is from a newer release.
+ * Returns a command's or query's handler. An unknown command halts the replica until upgraded.
  *
  * @throws StoreError INVALID_ARGUMENT for an unknown query
  */

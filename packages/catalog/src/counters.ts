@@ -1,4 +1,4 @@
-/** A Raft group's hot counters. They live in memory and are persisted with the applied index. */
+/** A Raft group's counters. They live in memory and are persisted with the applied index. */
 export const COUNTER_NAMES = [
   'tombstoneHead',
   'tombstoneTail',

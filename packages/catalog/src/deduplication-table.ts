@@ -6,9 +6,9 @@ import type { CommandContext } from './command-context';
 import type { Counters } from './counters';
 import type { CheckedStore } from './engine/checked-store';
 
-/** How far a proposer's clock may be ahead of the log's time. */
+/** How far a proposer's clock may be ahead of the timestamps on the Raft log's entries. */
 export const CLOCK_SKEW_MAX_MS = 60_000;
-/** Most command responses that are batched into one stored record of the deduplication table. */
+/** Maximum number of command responses in one stored record of the deduplication table. */
 const RESPONSES_PER_PAGE = 32;
 const PAGE_BYTES = 16 * 1024;
 const EXPIRY_BYTES = 8;
@@ -24,16 +24,14 @@ interface ClosedPage {
 
 /**
  * Stores the responses to recent commands, so that a retry gets the first attempt's response.
- * Responses are appended to pages: two records per command would dominate a small commit's writes,
- * and the lookup of a missing record its reads.
+ * Responses are packed into pages, which saves database reads and writes for each command.
  *
  * L1 A command is refused when it was issued more than COMMAND_RETRY_WINDOW_MS ago, or more than
  *    CLOCK_SKEW_MAX_MS in the future.
- * L2 A response is kept for the sum of both times. L1 refuses every later duplicate: issued ≤
- *    applied + skew, so the retry window ends before the response is evicted. Responses age by
- *    `LogTime.elapsedMs`, so a clock that jumps and returns evicts none.
- * G1 The open page is stored in the applied-index record; only closed pages have their own records.
- *    Page boundaries therefore depend on the responses alone, not on how entries were batched.
+ * L2 A response is kept for the sum of both times, after which L1 refuses every duplicate. Its age
+ *    is measured in `LogTime.elapsedMs`, so a wall clock that jumps and returns evicts none.
+ * G1 The partly filled page is stored with the applied index; only full pages have their own
+ *    records. So page boundaries do not depend on how a replica batched its log entries.
  * G2 The in-memory index says which page may contain a command. The page is always read to confirm.
  */
 export class DeduplicationTable {
@@ -42,9 +40,9 @@ export class DeduplicationTable {
   #open = Buffer.allocUnsafe(PAGE_BYTES);
   #openBytes = 0;
   #openHashes: number[] = [];
-  /** The stored, full pages of responses, oldest first. The first has number `ledgerPageHead`. */
+  /** The full pages of saved command results, oldest first, numbered from `ledgerPageHead`. */
   #closed: ClosedPage[] = [];
-  /** Page numbers by the hash of a command id. An array when several ids have the same hash. */
+  /** Maps a command id's hash to the record that has its response; to several on a collision. */
   readonly #pages = new Map<number, number | readonly number[]>();
 
   constructor(records: CheckedStore, counters: Counters) {
@@ -52,7 +50,7 @@ export class DeduplicationTable {
     this.#counters = counters;
   }
 
-  /** The last, partly filled page of responses. The caller persists it for {@link load}. */
+  /** The newest command results, too few to fill a page. The caller saves them for {@link load}. */
   get open(): Buffer {
     return this.#open.subarray(0, this.#openBytes);
   }
@@ -71,13 +69,13 @@ export class DeduplicationTable {
     const id = Buffer.from(commandId, 'hex');
     for (const page of typeof pages === 'number' ? [pages] : pages) {
       const response = responseIn(this.#content(page), id);
-      // A copy, because the buffer of the open page is overwritten later.
+      // Copy the response, because it may point into a buffer that is reused.
       if (response !== null) return Buffer.from(response);
     }
     return null;
   }
 
-  /** Stores a command's response. Responses expire in pages, when a page's newest one does (L2). */
+  /** Stores a command's response, at least until the command can no longer be retried (L2). */
   add(commandId: string, response: Buffer, nowMs: number): void {
     const at = this.#openBytes;
     const end = at + RESPONSE_HEADER_BYTES + response.length;
@@ -91,7 +89,7 @@ export class DeduplicationTable {
     if (isFull) this.#close(nowMs + COMMAND_RETRY_WINDOW_MS + CLOCK_SKEW_MAX_MS);
   }
 
-  /** Deletes the oldest page if expired. One is enough, as a log entry adds at most one page. */
+  /** Deletes the oldest stored batch of responses if it has expired. Call it for each log entry. */
   evict(nowMs: number): void {
     const oldest = this.#closed[0];
     if (oldest === undefined || oldest.expiresMs >= nowMs) return;
@@ -103,8 +101,8 @@ export class DeduplicationTable {
   }
 
   /**
-   * Loads the full pages of command responses from the store, and the unfinished page from `open`.
-   * @throws StoreError STATE_CORRUPT
+   * Loads the remembered command responses from the store. `open` holds the newest ones, which do
+   * not fill a stored page yet. @throws StoreError STATE_CORRUPT
    */
   load(open: Uint8Array): void {
     this.#pages.clear();
@@ -185,7 +183,7 @@ function responseIn(content: Buffer, id: Buffer): Buffer | null {
   return null;
 }
 
-/** Hashes a page's command ids without making strings: startup reads five minutes of commands. */
+/** Hashes the command ids in a stored batch of responses. Avoids strings to keep startup fast. */
 function hashesIn(content: Buffer): number[] {
   const hashes: number[] = [];
   for (

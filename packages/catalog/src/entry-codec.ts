@@ -20,7 +20,7 @@ export interface DecodedEntry {
   readonly reading?: ClockReading;
 }
 
-/** Encodes a log entry into a buffer of its own, because the log caches many entries. */
+/** Encodes a log entry. Copies it, so that caching it does not pin the encoder's shared buffer. */
 export function encodeEntry(nowMs: number, command: Command, reading?: ClockReading): Buffer {
   return Buffer.from(
     encodeRecord(reading === undefined ? [nowMs, command] : [nowMs, command, fieldsOf(reading)]),
@@ -77,7 +77,7 @@ export class CommandFinder {
   constructor(group: string) {
     const request = { kind: 'propose', group, command: null };
     const bytes = encodeRecord(request);
-    // Drop the last byte, the nil that stands in for the command.
+    // Drop the last byte, which encodes the `null` above, to get the bytes that precede a command.
     this.#head = bytes.subarray(0, -1);
   }
 

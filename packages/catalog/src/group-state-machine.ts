@@ -41,16 +41,15 @@ const META_KEY = Buffer.from('m');
 const STATE_FORMAT_VERSION = 8;
 const NO_PAGE = new Uint8Array(0);
 /**
- * Version of the code that applies entries. Raise it with every change to the effect of an entry or
- * to the hash of the changes. During a rolling upgrade, only replicas of the same version are
- * compared.
+ * Version of the code that applies Raft entries. Raise it whenever an entry's effect, or the way it
+ * is hashed, changes: replicas of equal version compare those hashes to detect divergence.
  */
 export const APPLY_VERSION = 28;
-/** Stands in for `APPLY_VERSION` when several versions contributed to the state digest. */
+/** The code version reported for a state digest that spans an upgrade of `APPLY_VERSION`. */
 const MIXED_VERSIONS = 0;
 /**
- * The state digest that replicas compare restarts after this many log entries. Digests that a
- * rolling upgrade has made incomparable then become comparable again.
+ * The running hash by which replicas compare their state restarts after this many log entries. A
+ * hash that spans two software versions cannot be compared, so it must not last forever.
  */
 const ENTRIES_PER_CHAIN = 100_000;
 /** Replicas are seldom at the same index, so they compare digests at multiples of this index. */
@@ -65,7 +64,7 @@ export interface CommandSet {
    * @throws StoreError the reason of a refusal, before anything was changed
    */
   execute(command: Command, context: CommandContext): unknown;
-  /** Called for every entry before its command, if it has one. */
+  /** Called before each log entry is applied, even an entry without a command. */
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Releases the data of a rejected command, such as its uploaded blobs. */
   abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
@@ -73,7 +72,7 @@ export interface CommandSet {
   recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
   evict?(time: LogTime): void;
-  /** Makes the changes that precede a command, and that stay even if it is refused. */
+  /** Runs before a command, e.g. for quota bookkeeping. Its writes stay if the command fails. */
   prepare?(command: Command): void;
   /** Called before the command of an entry whose time is earlier than that of the last entry. */
   stepBack?(nowMs: number): void;
@@ -81,7 +80,7 @@ export interface CommandSet {
   load(index: number, nowMs: number): Promise<void>;
   /** Called when everything up to `index` is written. */
   afterApply?(index: number): void;
-  /** True to respond to a command before its changes are written and `afterApply` has run. */
+  /** True to answer a committed command before its changes are stored and `afterApply` runs. */
   readonly respondsEarly?: boolean;
   /** The Raft groups that were split off from this one. See `StateMachine`. */
   readonly children?: readonly ChildGroup[];
@@ -99,21 +98,19 @@ type Meta = [
   digestHigh: number,
   digestLow: number,
   counters: number[],
-  /** The state machine version (`APPLY_VERSION`) behind the digest; `MIXED_VERSIONS` if several. */
+  /** The `APPLY_VERSION` that computed the state digest; `MIXED_VERSIONS` if several did. */
   chainVersion: number,
   openPage: Uint8Array,
-  /** All clock values of the last applied entry. Absent until an entry carries a clock reading. */
+  /** The time as of the last applied entry. Absent until a log entry includes a `ClockReading`. */
   time?: LogTime,
 ];
 
 /**
- * The common part of the replicated state machines: time, retries, one write for many entries, and
- * snapshots. `apply` returns encoded `SessionResponse`s that are ready to be sent, and null for a
- * no-op.
+ * What all replicated state machines share: log time, deduplication of retried commands, batched
+ * writes and snapshots. `apply` returns encoded `SessionResponse`s, or null for a no-op.
  *
  * A1 The state after an entry depends only on the state before it and on the entry.
- * A2 The applied index is written together with the effects: after a crash either both are there or
- *    neither is.
+ * A2 The applied index is written atomically with the effects of the entries.
  * A3 An entry that throws leaves nothing behind: its batch is dropped and applied again without it.
  */
 export class GroupStateMachine<T extends CommandSet> implements StateMachine {
@@ -154,8 +151,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   /**
    * Opens the state machine. A corrupt store is emptied, to be restored from a snapshot and the
-   * log. `scanPeriodMs` enables periodic integrity scans (`StateScan`). The caller must read each
-   * scan, because it holds a read view of the store open.
+   * log. With `scanPeriodMs`, it periodically opens a store snapshot for hashing all records. The
+   * caller must then call `stateScan.read`, or that snapshot stays open.
    */
   static async open<T extends CommandSet>(
     store: KeyValueStore,
@@ -179,12 +176,12 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return this.#lastApplied;
   }
 
-  /** The last entry that reads see. It leads `lastApplied` while a batch is being written. */
+  /** The last log entry that reads see. Unlike `lastApplied`, it may not be in the store yet. */
   get visibleIndex(): number {
     return this.#visibleIndex;
   }
 
-  /** The time of the last entry; the leader's clock continues from here. */
+  /** The timestamp of the last applied log entry. */
   get nowMs(): number {
     return this.#time.nowMs;
   }
@@ -223,8 +220,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
         if (!(error instanceof EntryThrew)) throw error;
         await this.#rollBack();
         const { entry, cause } = error;
-        // A StoreError is deterministic, so reapply the batch with that error as this entry's
-        // result.
+        // Every replica throws the same StoreError, so it is a valid result. Redo the rolled-back
+        // batch, this time returning the error for this entry instead of executing it.
         if (cause instanceof StoreError && !lateRefusals.has(entry.index)) {
           lateRefusals.set(entry.index, cause);
         } else {
@@ -253,12 +250,12 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * The state hashes that replicas compare: at recent multiples of `ENTRIES_PER_DIGEST`, then the
-   * current one. Empty while they cover entries that another `APPLY_VERSION` applied.
+   * The state hashes that replicas compare: at recent multiples of `ENTRIES_PER_DIGEST`, and now.
+   * Empty for a while after an upgrade: a hash that spans two `APPLY_VERSION`s is not comparable.
    */
   get digests(): readonly StateMark[] {
     if (this.#chainVersion === MIXED_VERSIONS) return [];
-    // Use `#visibleIndex`, because the hash already covers entries that are still being written.
+    // The hash covers entries that are applied but not yet written, so its index must too.
     return [...this.#digests, { index: this.#visibleIndex, hash: this.#hash() }];
   }
 
@@ -310,7 +307,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   async restore(files: readonly KeptFile[]): Promise<void> {
-    // The time is unknown until the new content is loaded.
+    // Reset the time of the last applied entry. `#load` sets it from the restored snapshot.
     this.#time = plainLogTime(0);
     await this.stateScan.discard();
     await this.#markingCorruption(this.#files.restore(files).then(() => this.#load()));
@@ -393,7 +390,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     return bytes.toString('hex');
   }
 
-  /** Marks the store corrupt if `work` finds corruption, which would else recur at each startup. */
+  /** If `work` fails with STATE_CORRUPT, marks the store to be wiped when it is next opened. */
   #markingCorruption<Result>(work: Promise<Result>): Promise<Result> {
     return work.catch((error: unknown) => {
       throw this.#markIfCorrupt(error);
@@ -411,7 +408,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     refusal: StoreError | undefined,
   ): Buffer | null {
     if (command.name === RECOVER) {
-      // Skip the duplicate and expiry checks: recovery is never retried, and its clock may lag.
+      // Skip deduplication and expiry: disaster recovery sends this once, and its clock may lag.
       const args = command.args as RecoverArgs;
       this.commands.recover?.(args, this.nowMs);
       this.#counters.recoveryEpoch = args.recovery.epoch;
@@ -423,7 +420,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.commands.evict?.(this.#time);
     const recalled = this.#deduplication.find(command.commandId);
     if (recalled !== null) return recalled;
-    // AcceptClock never expires: it changes the very time that it would be checked against.
+    // Exempt AcceptClock: it confirms a clock jump, and that jump could make it look expired.
     if (command.name !== 'AcceptClock' && this.#deduplication.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
     }
@@ -452,7 +449,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
-    // After these two errors the gateway may commit the same data again, so it must stay.
+    // After these two errors the gateway may retry with the same uploaded blobs, so keep them.
     const isFinal = refusal.code !== 'VERSION_CHANGED' && refusal.code !== 'WRONG_GROUP';
     if (isFinal) this.commands.abandon?.(command, context, refusal);
     return refusalOf(refusal);

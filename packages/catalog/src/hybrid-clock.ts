@@ -10,15 +10,15 @@ export type TimeSource = Pick<Clock, 'wallMs' | 'monotonicMs'>;
 const SLEW = 0.5;
 
 /**
- * The leader's clock for log entries. It smooths small steps back of the wall clock, also across
- * leader changes, because `observe` follows the time of applied entries.
+ * The Raft leader's clock for timestamping log entries. It hides small backward steps of the wall
+ * clock, also across leader changes, because it tracks the timestamps of applied entries.
  *
- * While the wall clock is behind, time runs at half speed, so that leases, grace periods and retry
- * windows still end. It steps back only if it leads a `ClockReading` by over `CLOCK_TOLERANCE_MS`.
+ * While ahead of the wall clock it runs at half speed rather than stopping, so leases still expire.
+ * It steps back only if it is over `CLOCK_TOLERANCE_MS` ahead of the reading passed to `now`.
  */
 export class HybridClock {
   readonly #clock: TimeSource;
-  /** The last time read or observed. Not rounded, so that many short steps add up. */
+  /** This clock's latest value. Not rounded, or advances below a millisecond would be lost. */
   #lastMs = 0;
   /** The monotonic time at which `#lastMs` was set. */
   #readMs: number;

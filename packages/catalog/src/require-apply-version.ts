@@ -3,8 +3,8 @@ import { newerRelease } from '@azimuth/common';
 import { APPLY_VERSION } from './group-state-machine';
 
 /**
- * Refuses a cluster whose metadata nodes have all been upgraded beyond this build. Its records may
- * have fields that this build would drop or would not enforce.
+ * Refuses to work with a cluster that was fully upgraded to a newer release than this build. This
+ * build might drop or fail to enforce new fields in the cluster's records.
  *
  * @throws StoreError INVALID_ARGUMENT
  */

@@ -58,7 +58,7 @@ export class AdminSession {
     return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);
   }
 
-  /** Contacts the regions of all locations, and prints why some are unreachable. */
+  /** Connects to each region that this session targets, and prints why any is unreachable. */
   async regions(): Promise<readonly RegionAccess[]> {
     const endpoints = this.#locations.map((each) => ({
       ...this.#apiAt(each),
@@ -97,7 +97,7 @@ export class AdminSession {
     return result;
   }
 
-  /** Prints the documents with `--json`, and otherwise the text. */
+  /** Prints `documents` with `--json`, else `text`. With `mustArrive`, a failed write throws. */
   async show(documents: readonly unknown[], text: () => Lines, mustArrive = false): Promise<void> {
     const lines = this.#isJson ? documents.map((each) => JSON.stringify(each)) : [text()].flat();
     if (lines.length === 0) return;

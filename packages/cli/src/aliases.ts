@@ -12,7 +12,7 @@ interface Alias {
 
 const ERASURE_PROFILE = { '--profile': '--erasure-profile' };
 
-/** The aliases, by the first word or two of the old command. The longer match wins. */
+/** Replacements for renamed CLI commands, by their old name of one or two words. Two words win. */
 const ALIASES: Readonly<Record<string, Alias>> = {
   bench: { path: ['cluster', 'bench'] },
   clock: { path: ['cluster', 'clock'] },
@@ -38,7 +38,7 @@ const ALIASES: Readonly<Record<string, Alias>> = {
 
 const OPTIONS_WITH_VALUE = Object.keys(REMOTE_OPTIONS).map((name) => `--${name}`);
 
-/** Rewrites an old command line, without the program's name. Returns any other one unchanged. */
+/** Replaces former command and option names with current ones. `args` omits the program name. */
 export function expandAliases(args: readonly string[]): readonly string[] {
   const at = commandIndex(args);
   const before = args.slice(0, at);

@@ -37,7 +37,7 @@ export async function readAwsSettings(
   };
 }
 
-/** Parses the AWS profile files. If none exist, skips the SDK, whose I/O cannot be simulated. */
+/** Parses the AWS config and credentials files; undefined if neither exists. */
 async function readProfiles({ env, files }: CliContext) {
   const pathOf = (variable: string, usual: string): string =>
     (lookUp(env, variable) || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());
@@ -49,7 +49,7 @@ async function readProfiles({ env, files }: CliContext) {
   return (await import('@smithy/core/config')).parseKnownFiles(paths);
 }
 
-/** Throws for a missing AWS profile. `AWS_PROFILE` counts only if no endpoint is known. */
+/** Throws "no AWS profile" if one was named: by `profile` or, without `url`, by `AWS_PROFILE`. */
 function refuseMissingProfile(
   profile: string | undefined,
   url: string | undefined,

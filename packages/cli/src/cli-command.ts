@@ -50,7 +50,7 @@ export class CliCommand extends Command {
     return this.option('--json', description, false);
   }
 
-  /** Prints the documents with `--json`, and otherwise the text. Needs no cluster connection. */
+  /** Prints `documents` with `--json`, else `text`. With `mustArrive`, a failed write rejects. */
   show(documents: readonly unknown[], text: () => Lines, mustArrive = false): Promise<void> {
     const { json } = this.opts<{ json: boolean }>();
     return new AdminSession(this.context, [], json).show(documents, text, mustArrive);
@@ -98,7 +98,7 @@ export class CliCommand extends Command {
     });
   }
 
-  /** Makes the command run `work` in an admin session, for more than a single operation call. */
+  /** Sets the command's action: it opens an admin session and runs `work` in it. */
   runs(work: (admin: AdminSession, values: never) => Promise<unknown>): this {
     if (!this.#has('data')) this.#addLocation();
     if (!this.#has('json')) this.json();
@@ -144,7 +144,7 @@ export class CliCommand extends Command {
     return isAwsSet && !this.context.files.existsSync(DEFAULT_DATA) ? {} : undefined;
   }
 
-  /** The command's arguments and options by name, without the session and endpoint options. */
+  /** The arguments and options by name, except those that select the cluster or output format. */
   values(): object {
     const args: readonly unknown[] = this.processedArgs;
     const others = [...SESSION_OPTIONS, ...this.#remoteOptions];

@@ -25,9 +25,9 @@ export interface ClusterLocation {
   readonly data?: string | undefined;
   /** The region to use when `data` is a development cluster. */
   readonly region?: string | undefined;
-  /** A settings file, instead of `data`. */
+  /** Path of a settings file, as an alternative to the directory in `data`. */
   readonly config?: string | undefined;
-  /** The settings of a server, instead of `data`. */
+  /** Where to read a server's settings, as an alternative to the directory in `data`. */
   readonly server?: ConfigSources;
   /** A remote endpoint. Takes precedence over all other fields. */
   readonly remote?: RemoteLocation | undefined;
@@ -50,7 +50,7 @@ export async function connect(
   return new AdminClient({ ...endpoint, region: 'us-east-1' }, context, ca);
 }
 
-/** Reads the settings of a location on this machine. @throws as `connect` */
+/** Reads the settings for connecting to a cluster from local files. @throws as `connect` */
 export function settingsAt(location: ClusterLocation, context: CliContext): AdminSettings {
   return required(candidatesAt(location, context)[0], 'admin settings');
 }

@@ -98,7 +98,7 @@ function roleCommand(role: NodeRole, context: CliContext): Command {
   return command.action(({ config, exitWithParent, ...flags }: RoleFlags) => {
     if (config === undefined)
       throw invalidArgument(`a ${role} needs its settings`, 'pass them with --config FILE');
-    // `data: null` masks AZIMUTH_DATA, which the role commands do not read.
+    // `data: null` overrides AZIMUTH_DATA: a single role runs without a server data directory.
     const settings = { ...settingsOf(flags), roles: [role], data: null };
     const sources = { file: config, flags: settings, env: context.env };
     return runServerProcess(context, sources, exitWithParent);

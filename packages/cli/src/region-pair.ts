@@ -7,7 +7,7 @@ import type { AdminSession } from './admin-session';
 /** The bucket that a two-region development cluster replicates in both directions. */
 export const PAIRED_BUCKET = 'mirrored';
 
-/** Attempts to put a replication rule. Gateways see a new target within about a second. */
+/** Retry limit for a replication rule, which gateways reject until they learn of its target. */
 const RULE_ATTEMPTS_MAX = 20;
 const RULE_PAUSE_MS = 500;
 

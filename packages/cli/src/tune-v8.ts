@@ -13,8 +13,8 @@ const GROWTH_PERCENT = { min: 60, max: 300 };
  */
 export function tuneV8(): void {
   const flags = [
-    // The objects of large transfers survive young-generation collections. V8 would learn from that
-    // to allocate those of small requests in the old generation too.
+    // JS objects live long during large transfers. With pretenuring, V8 would then allocate the
+    // short-lived objects of small requests in the old generation too.
     '--no-allocation-site-pretenuring',
     // Parallel scavenging does not pay: few young objects survive, and the other cores are busy.
     '--no-parallel-scavenge',
@@ -28,9 +28,9 @@ export function tuneV8(): void {
 }
 
 /**
- * Sets how far the heap may grow before the next full GC. V8 sizes that limit by JS objects alone
- * but counts buffers against it, so by default a small heap is marked twice a second. A fixed high
- * growth factor would instead quadruple the heap of a gateway with a thousand transfers.
+ * Lets the heap grow by about `GROWTH_BYTES` between full GCs. V8 derives its default limit from JS
+ * objects alone but counts buffers against it, so a small heap gets two full GCs a second. A fixed
+ * high growth factor would avoid that too, but waste memory on a large heap.
  */
 function setHeapGrowth(): void {
   const { min, max } = GROWTH_PERCENT;

@@ -1,7 +1,7 @@
 /**
- * Crashes the process on a bug. Always on, also in production: a process that has found a bug in
- * itself must stop before it acknowledges anything. Only a gateway, which stores nothing, ends just
- * the request. Do not use it for bad input: throw a `StoreError` or an `S3Error`.
+ * Crashes the process on a bug, also in production, before it can acknowledge anything wrong. A
+ * gateway stores nothing, so it catches the error and fails only the current request. Do not use
+ * this for bad input: throw a `StoreError` or an `S3Error`.
  */
 export function assert(condition: unknown, message = 'assertion failed'): asserts condition {
   if (condition !== true && !condition) throw new AssertionError(message);

@@ -16,7 +16,7 @@ export function backoffMs(attempt: number, options: BackoffOptions, random: Rand
   return random.next() * ceilingMs;
 }
 
-/** Retries on OVERLOADED with growing pauses: a node that prioritises clients has not failed. */
+/** Retries `read` a limited number of times while it fails with OVERLOADED, with growing pauses. */
 export async function retryOverloaded<Result>(
   clock: Clock,
   signal: AbortSignal,

@@ -66,7 +66,7 @@ export function scheduleTimeout(
 
 /** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
 export const BEAT_MS = 1_000;
-/** Tolerance for a timer that fires early, so that periodic work runs only once per period. */
+/** A timer that fires up to this early counts as on time, or it would fire again right away. */
 const BEAT_SLACK_MS = 5;
 
 /**

@@ -49,7 +49,7 @@ export interface LoadedSources extends ConfigSources {
   readonly fileValues: Readonly<Record<string, unknown>>;
 }
 
-/** Reads the settings file, unless `sources` has its values. @throws StoreError INVALID_ARGUMENT */
+/** Adds `fileValues` from the settings file, if absent. @throws StoreError INVALID_ARGUMENT */
 export function loadSources(sources: Partial<LoadedSources>, files: FileSystem): LoadedSources {
   const { file, fileValues = file === undefined ? {} : readSettings(files, file) } = sources;
   return { ...sources, fileValues: { ...fileValues } };

@@ -20,8 +20,8 @@ export interface Network {
   /** Opens a TCP connection. With a `reader`, the socket emits no `data` events. */
   connect(address: HostPort, reader?: InPlaceReader): Socket;
   /**
-   * Attaches a reader to a newly accepted socket, and starts to read. Returns the socket to use
-   * from now on. If it is a new one, destroy `accepted` to correct the server's connection count.
+   * Starts reading an accepted socket into `reader`. If it returns another socket, that one owns
+   * the connection, and the server counts `accepted` as open until the caller destroys it.
    */
   readInPlace(accepted: Socket, reader: InPlaceReader): Socket;
   /** Creates a pool of keep-alive connections for the protocol of `url`. */
@@ -48,7 +48,7 @@ export type Listen = (server: Server, address: HostPort) => Promise<number>;
 export interface InPlaceReader {
   /** Returns the target of the next read. It is called at the start, and after each `callback`. */
   readonly buffer: () => Uint8Array;
-  /** Receives the first `count` bytes of the target. False pauses the socket until `resume`. */
+  /** Called after `count` bytes were read into `buffer()`. Return false to pause the socket. */
   readonly callback: (count: number, bytes: Uint8Array) => boolean;
 }
 

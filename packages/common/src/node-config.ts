@@ -51,11 +51,14 @@ export const NODE_CONFIG_SHAPE = {
   metadataPeers: z.array(metadataPeerSchema).min(1),
   /** The lowest level that is logged: `debug`, `info`, `warn`, `error` or `silent`. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
-  /** Protection of shard traffic: `crc`, `secure`, or the unsafe `insecure-plain`. */
+  /**
+   * Protection of shard traffic: `crc` authenticates requests with an HMAC, `secure` adds mutual
+   * TLS, and `insecure-plain` is unprotected.
+   */
   bulkMode: unsafe(bulkModeSchema.default('crc'), (mode) => mode === 'insecure-plain'),
   /**
-   * 32 random bytes in base64. They encrypt the keyring and other secrets in the metadata.
-   * Gateways, curators and replication workers have the same key. A rotation needs `NEW,OLD`.
+   * 32 random bytes in base64 that encrypt the secrets in the metadata. Gateways, curators and
+   * replication workers need the same key. During a rotation, list both keys: `NEW,OLD`.
    */
   rootKey: redacted(
     secretSchema

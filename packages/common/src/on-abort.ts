@@ -4,8 +4,8 @@ import { StoreError } from './store-error';
 let onListenerError: ((error: unknown) => void) | null = null;
 
 /**
- * An error boundary for {@link onAbort} listeners, including those of the signals that they abort
- * in turn. A `try` around `abort` catches nothing: Node rethrows their errors as uncaught.
+ * An AbortController that passes errors thrown by {@link onAbort} listeners to `onError`, also in
+ * nested aborts. A `try` around `abort()` cannot do that: Node reports such errors as uncaught.
  */
 export class GuardedAbortController extends AbortController {
   readonly #onError: (error: unknown) => void;
@@ -41,7 +41,7 @@ class Waiting {
   };
 }
 
-/** Key under which a signal holds its callbacks. A `WeakMap` of signals would keep rehashing. */
+/** The property in which a signal holds its callbacks. This is faster than a `WeakMap`. */
 const WAITING = Symbol('waiting');
 type Signal = AbortSignal & { [WAITING]?: Waiting | undefined };
 
@@ -77,9 +77,8 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
 }
 
 /**
- * Runs `work` with a signal that aborts with the first of `signals`. Node keeps a signal of
- * `AbortSignal.any` in a global set while it has a listener, and so would keep a killed server of
- * the simulator in memory.
+ * Runs `work` with a signal that aborts when any of `signals` does. Avoids `AbortSignal.any`, which
+ * can leak memory: Node keeps its result alive for as long as it has a listener.
  */
 export async function withAnySignal<Result>(
   signals: readonly AbortSignal[],
@@ -96,7 +95,7 @@ export async function withAnySignal<Result>(
 }
 
 /**
- * Stops waiting for work that cannot be cancelled. A result that is there already costs nothing.
+ * Waits for `work`, but rejects as soon as `signal` aborts. The work itself continues.
  *
  * @throws StoreError CANCELLED; the error of `work`
  */

@@ -11,7 +11,7 @@ interface SettingTraits {
 
 const registry = z.registry<SettingTraits>();
 
-/** Returns a setting's traits. They are lost if the marked schema is wrapped in `.optional()`. */
+/** Returns a setting's flags, such as `isRedacted`. Wrapping it in `.optional()` hides them. */
 export function traitsOf(field: Field): SettingTraits {
   return registry.get(field) ?? {};
 }

@@ -10,13 +10,13 @@ export const STORE_ERROR_CODES = {
   /** No quorum, no live leader, or the peer cannot be reached. */
   UNAVAILABLE: true,
   TIMEOUT: true,
-  /** A queue or another named limit is full. */
+  /** A queue is full, or another resource limit is reached. */
   OVERLOADED: true,
-  /** The write cannot survive the loss of a zone now. */
+  /** The write was rejected: too few shards could be stored to survive the loss of a zone. */
   QUORUM_NOT_REACHED: true,
   /** Fewer than k shards could be read. The data may be available again when the nodes return. */
   TOO_FEW_SHARDS: true,
-  /** Like TOO_FEW_SHARDS, for a one-zone blob whose zone has nodes down. */
+  /** Like TOO_FEW_SHARDS, for data stored in a single zone (ONEZONE_IA) whose nodes are down. */
   ZONE_OUT: true,
   DISK_FULL: true,
   /** An fsync failed; the disk takes no more writes until it is replaced. */
@@ -28,7 +28,6 @@ export const STORE_ERROR_CODES = {
   SHARD_SIZE_MISMATCH: false,
   /** A shard of this id exists with other bytes; shards are immutable. */
   SHARD_EXISTS: false,
-  /** A frame, page or record does not match its checksum. */
   CHECKSUM_MISMATCH: true,
   STATE_CORRUPT: false,
   LOG_CORRUPT: false,
@@ -38,14 +37,14 @@ export const STORE_ERROR_CODES = {
   INVALID_ARGUMENT: false,
   NOT_FOUND: false,
   ALREADY_EXISTS: false,
-  /** The command is too old: the state machine no longer recognises its retries. */
+  /** The command is too old to be deduplicated, so applying it could execute it twice. */
   COMMAND_EXPIRED: false,
   /** The index group has split, and the caller does not know yet. Nothing was changed. */
   WRONG_GROUP: true,
   BUCKET_NOT_FOUND: false,
   BUCKET_EXISTS: false,
   BUCKET_NOT_EMPTY: false,
-  /** The bucket rejects writes, because it is being deleted or has been deleted. */
+  /** The bucket rejects writes, because it is being deleted or has been deleted. Not retryable. */
   BUCKET_FENCED: false,
   /** The region is passive: another region takes the writes of clients. */
   REGION_PASSIVE: false,

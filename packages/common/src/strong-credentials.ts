@@ -4,10 +4,7 @@ export const ACCESS_KEY_LENGTH_MIN = 8;
 export const SECRET_KEY_LENGTH_MIN = 16;
 const SECRET_KEY_CHARACTERS_MIN = 6;
 
-/**
- * Secrets from the manuals of this and other stores, in lower case. Attackers try them first.
- * Shorter ones are refused anyway.
- */
+/** Example secrets from the manuals of object stores, in lower case. Attackers try them first. */
 const WELL_KNOWN_SECRETS: ReadonlySet<string> = new Set([
   'minioadminminioadmin',
   'rustfsadminrustfsadmin',

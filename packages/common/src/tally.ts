@@ -1,4 +1,4 @@
-/** Counters by holder, with their total. A counter at zero takes no memory. */
+/** A map of counters, with their total. A counter at zero takes no memory. */
 export class Tally<Holder = string> {
   readonly #held = new Map<Holder, number>();
   #total = 0;
@@ -7,7 +7,6 @@ export class Tally<Holder = string> {
     return this.#total;
   }
 
-  /** The non-zero amounts, by holder. */
   get held(): ReadonlyMap<Holder, number> {
     return this.#held;
   }
@@ -16,7 +15,6 @@ export class Tally<Holder = string> {
     return this.#held.get(holder) ?? 0;
   }
 
-  /** Adds `amount`, which may be negative, to a holder's counter and to the total. */
   add(holder: Holder, amount: number): void {
     const held = this.of(holder) + amount;
     if (held === 0) this.#held.delete(holder);

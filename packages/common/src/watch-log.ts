@@ -10,8 +10,8 @@ interface Change {
 }
 
 /**
- * Remembers which records changed recently, and at which log index. It stores only their names: the
- * content is read when a delta is made, so one delta brings a watcher up to date.
+ * Remembers the names of recently changed records, with the log index of each change. A watcher
+ * that is behind is sent the current content of these records, not each intermediate value.
  */
 export class WatchLog {
   #changes: Change[] = [];
@@ -30,14 +30,12 @@ export class WatchLog {
     if (this.#changes.length > 2 * CHANGES_MAX) {
       const dropped = this.#changes[this.#changes.length - CHANGES_MAX - 1] as Change;
       this.#changes = this.#changes.slice(-CHANGES_MAX);
-      // Several changes can share a log index, so the history is complete only after this index.
+      // Some changes at `dropped.index` may remain, but only later indexes are sure to be complete.
       this.#completeAfter = dropped.index;
     }
   }
 
-  /**
-   * Returns the name of each record that changed after `index`; null when they are not all known.
-   */
+  /** Names of the records changed after log `index`, by kind; null if that is too far back. */
   since(index: number): ReadonlyMap<string, ReadonlySet<string>> | null {
     if (index < this.#completeAfter) return null;
     const changed = new Map<string, Set<string>>();

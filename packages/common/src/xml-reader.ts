@@ -53,7 +53,7 @@ export function readXml(document: Uint8Array): XmlElement | null {
 
 function decodeUtf8(document: Uint8Array): string {
   if (!isUtf8(document)) throw new XmlSyntaxError();
-  // TextDecoder would use two bytes per character even for ASCII, and double the time from here on.
+  // Avoid TextDecoder: it yields two-byte strings even for ASCII, which parse half as fast.
   const text = Buffer.from(document.buffer, document.byteOffset, document.length).toString();
   if (FORBIDDEN.test(text)) throw new XmlSyntaxError();
   // Every line end becomes one line feed (XML 1.0, section 2.11).

@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import type { FileSystem } from '@azimuth/common';
 import { getOrAdd, secureBytes } from '@azimuth/common';
 
-/** Where `scripts/bundle.ts` writes the web app. Valid from `src/` and from each `dist/`. */
+/** Where `scripts/bundle.ts` writes the web app. */
 const DIRECTORY = join(__dirname, '..', '..', 'console', 'dist', 'app');
 const TYPES = new Map([
   ['/app.js', 'text/javascript'],

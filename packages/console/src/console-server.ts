@@ -59,7 +59,10 @@ export interface ConsoleHost {
     readonly sourceIp: string;
     readonly isSecure: boolean;
   };
-  /** Serves a request as if the credential had signed it. Call it before any `await`. */
+  /**
+   * Serves a request as if `session` had signed it. Call it before any `await`, because it must
+   * take over the body before the HTTP parser reads it.
+   */
   readonly forward: (
     request: IncomingMessage,
     response: ServerResponse,
@@ -74,7 +77,7 @@ export interface ConsoleHost {
   readonly charge: (principal: Principal) => Promise<void>;
   /** Resolves when the fair CPU scheduler lets work for the client's IP address run. */
   readonly takeSlice: (request: IncomingMessage) => Promise<void>;
-  /** Calls STS without a signature, for the client of `request`. */
+  /** Makes an unsigned STS call, attributed to the IP address that sent `request`. */
   readonly callSts: (
     request: IncomingMessage,
     form: URLSearchParams,
@@ -151,12 +154,12 @@ export class ConsoleServer {
     this.#signOn = config.consoleOidc && new SignOn(config.consoleOidc, config, parts);
   }
 
-  /** Cancels the console's own STS calls. The pipeline aborts forwarded requests. */
+  /** Cancels the console's own STS calls, but not the browser requests that it has forwarded. */
   abortAll(): void {
     this.#stop.abort(new StoreError('CANCELLED'));
   }
 
-  /** Serves one request. Rejects only for a bug, and when the page was not built. */
+  /** Serves one request. Rejects only for a bug, or if the web app's build output is missing. */
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = '', search] = (request.url ?? '').split(/\?(.*)/s);
     const { method = '' } = request;
@@ -319,7 +322,7 @@ export class ConsoleServer {
   ) {
     const headers = Object.entries(request.headers).filter(([name]) => FORWARDED.test(name));
     request.url = target;
-    // A host name without a dot is never mistaken for a virtual-hosted bucket.
+    // Set a Host without a dot, so that the S3 handler cannot read a bucket name from it.
     request.rawHeaders = [
       'host',
       'console',
@@ -401,7 +404,7 @@ export class ConsoleServer {
     return null;
   }
 
-  /** Reads and validates a JSON body, and charges the call to `user` (absent for a sign-in). */
+  /** Reads and validates a JSON body. The call counts against `user`'s rate limits, if given. */
   async #read<Shape extends z.ZodRawShape>(
     request: IncomingMessage,
     shape: Shape,

@@ -26,15 +26,15 @@ const BROWSER_ID = /^[0-9a-f]{32}$/;
 /** How many same-named cookies are decrypted per request. Other pages can plant extra ones. */
 const COOKIES_TRIED_MAX = 4;
 /**
- * Limit on sign-out records per user. Beyond it, the two oldest merge into one time range, which
- * also revokes the user's sessions that were issued between those two.
+ * Limit on sign-out records per user. Each revokes the sessions issued in a time range. Beyond the
+ * limit, the two oldest ranges merge, which also revokes the sessions issued between them.
  */
 const ENDED_OF_IDENTITY_MAX = 16;
 
 export interface Session extends CredentialName {
   readonly browser: string;
   readonly secretHash: string;
-  /** The sign-in time. A random fraction makes it double as the session id within an identity. */
+  /** Sign-in time plus a random fraction of a millisecond, so it also serves as a session id. */
   readonly issuedMs: number;
   readonly expiresMs: number;
 }
@@ -110,7 +110,7 @@ export class Sessions {
     return hasSecret && isEnded !== true ? { session, credential } : null;
   }
 
-  /** Revokes a session on all gateways. @throws StoreError without a quorum or free capacity */
+  /** Revokes a session on all gateways. @throws StoreError if the revocation cannot be stored */
   async end({ issuedMs, expiresMs }: Session, { accountId, userId }: Principal): Promise<void> {
     const nowMs = this.#parts.clock.wallMs();
     const added = { userId, fromMs: issuedMs, toMs: issuedMs, expiresMs };
@@ -154,7 +154,7 @@ export class Sessions {
     return encryptText(this.#rootKey, `console:${this.#nameOf(purpose)}`, JSON.stringify(content));
   }
 
-  /** Decrypts a cookie or ticket. Null if it is forged, expired or for another purpose. */
+  /** Reverses `encrypt`. Null if the ciphertext is forged, expired or for another purpose. */
   decrypt(purpose: string, ciphertext: string): Expiring | null {
     const text = tryDecryptText(this.#rootKey, `console:${this.#nameOf(purpose)}`, ciphertext);
     const content = JSON.parse(text ?? 'null') as Expiring | null;
@@ -187,7 +187,7 @@ function isWithin(timeMs: number, { fromMs, toMs }: Ended): boolean {
   return timeMs >= fromMs && timeMs <= toMs;
 }
 
-/** Adds a sign-out record, merging the identity's two oldest if it has too many. Pure. */
+/** Adds a sign-out record. If the user has too many, one spanning both replaces the oldest two. */
 export function withEnded(before: readonly Ended[], added: Ended): readonly Ended[] {
   const all = [...before, added];
   const own = all

@@ -9,9 +9,8 @@ const FAILURES_OF_ADDRESS_MAX = 100;
 const COUNTERS = 65_536;
 
 /**
- * Rate-limits failed sign-ins per IP address, and more tightly per address and access key. So no
- * address can lock out others. A keyed hash maps both to a fixed array of counters, so a flood
- * allocates no memory.
+ * Rate-limits failed sign-ins per IP address, and more tightly per address and access key. A limit
+ * per key alone would let anyone lock out its owner. Counters are hashed into a fixed-size array.
  */
 export class SignInLimit {
   readonly #clock: Clock;

@@ -113,8 +113,8 @@ export class SignOn {
   }
 
   /**
-   * Runs `work` with the provider's metadata. Anybody can begin a sign-in, so the result of the
-   * discovery is cached, also when it fails.
+   * Runs `work` with the OpenID provider's discovery document. Both it and a failure to fetch it
+   * are cached, so that anonymous sign-in attempts cannot flood the provider with requests.
    */
   async #withProvider<Result>(
     work: (provider: Configuration) => Result | Promise<Result>,
@@ -160,8 +160,8 @@ export class SignOn {
 }
 
 /**
- * Client authentication by HTTP Basic (RFC 6749, 2.3.1). The library's own also escapes `-`, `.`
- * and `_`, which would lock out the users of a provider that does not decode the header.
+ * Client authentication by HTTP Basic (RFC 6749, 2.3.1). The version in `openid-client` also
+ * percent-encodes `-`, `.` and `_`, which fails with providers that do not decode credentials.
  */
 function clientAuth({ clientId, clientSecret }: SignOnSettings): ClientAuth {
   return (_provider, _client, form, headers) => {

@@ -39,20 +39,20 @@ export const curatorConfigSchema = z.object({
     .int()
     .min(0)
     .default(1024 ** 3),
-  /** Garbage is kept for this time, so that readers with an old manifest can finish. */
+  /** Delay before a deleted object's shards are removed, so that reads in progress can finish. */
   garbageGraceMs: safetyMargin(10 * 60_000),
   /** An unreferenced blob younger than this may still be committed. */
   orphanAgeMinMs: safetyMargin(ORPHAN_AGE_MIN_MS),
   /**
-   * Time after which no commit can reference a blob of a sealed placement group. It must exceed the
-   * maximum age of a blob at its commit.
+   * Wait between closing a placement group to writes and removing it. It must exceed the longest
+   * time from a blob's creation to its commit, or a late commit could reference a removed group.
    */
   sealedAgeMinMs: safetyMargin(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
   /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
   bucketDeletionAgeMinMs: safetyMargin(60_000),
-  /** An unreferenced blob younger than this may be an in-flight write, and delays disk removal. */
+  /** Disk removal waits for unreferenced blobs younger than this: they may still be committed. */
   leavingAgeMinMs: safetyMargin(60_000),
-  /** Interval at which each placement group's disks are compared, even without an outage. */
+  /** Interval of the routine check for shards missing from each placement group's disks. */
   reconcileIntervalMs: durationMs.min(1).default(14 * DAY_MS),
   /** Interval of the full orphan scan, which lists all blobs of each placement group. */
   orphanIntervalMs: durationMs.min(1).default(28 * DAY_MS),

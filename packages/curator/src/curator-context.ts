@@ -26,7 +26,6 @@ export type CuratorSettings = Pick<
   (keyof CuratorConfig & `${string}Ms`) | 'inlineBytesKept'
 >;
 
-/** The dependencies of the jobs. All side effects of a job go through this object. */
 export interface CuratorContext {
   readonly metadata: MetadataClient;
   readonly storage: StorageClient;
@@ -44,7 +43,7 @@ export interface CuratorContext {
   /** Limits the repair traffic that this curator causes. */
   readonly repairLimiter: RateLimiter;
   readonly progress: RepairProgress;
-  /** Tells which partitions of the jobs that all curators share belong to this curator. */
+  /** This curator's part of the work that is divided among all curators. */
   readonly share: WorkShare;
   readonly backups: {
     readonly metadata: BackupContext['metadata'];

@@ -56,7 +56,7 @@ const SCAN_CONCURRENCY = 4;
 const SCAN_TRANQUILITY = 5;
 const BACKFILL_BUDGET = { slots: BACKFILL_CONCURRENCY, tranquility: 0 };
 const REWIND_BUDGET = { slots: 8, tranquility: 0 };
-/** On-demand bucket scans. Lifecycle and encryption move data, so they are separate jobs. */
+/** The bucket scans that run on request and move no object data themselves, by purpose. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
   'replication-pending': COPY_SCAN,
@@ -64,7 +64,7 @@ export const REQUESTED_SCANS = {
   'replication-backfill': COPY_SCAN,
 };
 
-/** Jobs that all curators share under load. `CuratorContext.share` partitions their work. */
+/** Jobs whose work may be divided among all curators. Only the leader runs the other jobs. */
 export const SHARED_JOBS: readonly string[] = [
   'repair',
   'backfill',
@@ -78,7 +78,7 @@ export const SHARED_JOBS: readonly string[] = [
 
 type Work<Result> = (context: CuratorContext) => Promise<Result> | Result;
 
-/** Creates the jobs for one lease term. Jobs with the same name share metrics and pauses. */
+/** Creates background jobs, such as repair. Jobs with one name share metrics and pause as one. */
 export function curatorJobs(shared: Omit<CuratorContext, 'signal'>): readonly Job[] {
   const { clock, share, view } = shared;
   const job = (name: string, intervalMs: number, run: Work<void>): Job => ({
@@ -157,8 +157,8 @@ function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal):
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
   const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
-  // Do not retry early: the job removes any listener's event consumer that two consecutive runs
-  // see, so two runs in quick succession could remove one that is still in use.
+  // Do not retry early. Clients that stream bucket events replace their subscription regularly, so
+  // the job removes any that two consecutive runs see. Two quick runs could remove a live one.
   return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 
@@ -175,7 +175,7 @@ async function countPausedRepairs(context: CuratorContext, retries: RetrySchedul
 
 async function maintainKeys(context: CuratorContext): Promise<void> {
   const { keys, view } = context;
-  // Deleting a KMS key destroys versions in any bucket, so the longest recovery window applies.
+  // Any bucket may use a KMS key, so a deleted key is kept as long as any bucket allows undelete.
   const windowMs = [{}, ...view.buckets()].reduce<number>(
     (most, bucket) => Math.max(most, windowMsOf(bucket, view)),
     0,

@@ -38,7 +38,7 @@ type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipT
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
 const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
-/** Job interval in an idle (quiesced) cluster, where only time and the scrubbers create work. */
+/** Minimum interval between runs of a job while the cluster is idle (quiesced). */
 const QUIESCED_INTERVAL_MS = 6_000;
 
 /**
@@ -54,8 +54,8 @@ export async function startCurator(
   const metrics = createCuratorMetrics(registry);
   const keys = new ObjectKeys(config, parts);
   const { rootKey } = keys.kms.keyring;
-  // Non-leaders need the root encryption key, for lifecycle transitions. The leader may lack it, so
-  // that repair, which needs no key, still runs.
+  // A curator may help the leader only if it has the root encryption key, which lifecycle
+  // transitions need. Any curator may lead, so that a missing key never stops repair.
   const ownership = new JobOwnership({
     ...parts,
     name: 'curator',
@@ -113,7 +113,7 @@ export async function startCurator(
   };
 }
 
-/** Runs all jobs while this curator leads, and only `SHARED_JOBS` while it helps the leader. */
+/** Runs all background jobs while this curator is the leader, and otherwise only `SHARED_JOBS`. */
 function runJobs(
   ofLeader: ProcessContext,
   ownership: JobOwnership,
@@ -121,7 +121,7 @@ function runJobs(
   stop: AbortSignal,
 ): Promise<void> {
   const { metrics, clock, logger } = ofLeader;
-  // Keep separate counters for use as a non-leader, which sees only part of the work.
+  // A non-leader sees only part of the repairs and garbage, so it tracks them separately.
   const ofMember = {
     ...ofLeader,
     progress: new RepairProgress(),

@@ -8,10 +8,7 @@ import type { OutboxEntry, OutboxKind } from '@azimuth/records';
 import type { CuratorContext } from './curator-context';
 
 const OUTBOX_PAGE_ENTRIES = 200;
-/**
- * Outbox entries are assigned to curators in blocks of this many consecutive ids. A curator can
- * thus skip the blocks of other curators without reading them.
- */
+/** Queued work is divided among the curators in blocks of this many consecutive entry ids. */
 const RUN_IDS = 256;
 const PARTITIONS = 4_096;
 
@@ -21,8 +18,8 @@ export function indexGroupOfBlob(context: CuratorContext, blobId: string): strin
 }
 
 /**
- * Reads an index group's work queue in non-empty pages, oldest first. Pages may include entries
- * assigned to other curators (on the leading curator, all of them), so filter with `isOurs`.
+ * Reads an index group's work queue in non-empty pages, oldest first. The leading curator gets
+ * every entry. Others may also get entries that are not theirs, so filter with `isOurs`.
  */
 export async function* outboxPages(
   { metadata, share, signal }: CuratorContext,
@@ -44,7 +41,7 @@ export function isOurs({ share }: CuratorContext, { id }: OutboxEntry): boolean 
   return share.owns(partitionOf(runOf(id)));
 }
 
-/** Advances an outbox cursor past other curators' id ranges. Null if this curator owns none. */
+/** Advances a queue cursor past the ids that other curators handle. Null if they handle all. */
 function skipOthers(share: CuratorContext['share'], lastId: string): string | null {
   const first = runOf(lastId);
   for (let run = first; run < first + PARTITIONS; run += 1) {

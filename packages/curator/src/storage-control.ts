@@ -29,7 +29,7 @@ export type DigestQuery = Readonly<DigestShardsRequest>;
 export interface ShardDigest {
   /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
-  /** The digest covers only blobs created before this time. */
+  /** `digest` covers only blobs created before this time. */
   readonly untilMs: number;
 }
 
@@ -48,8 +48,8 @@ export interface StorageControl {
 
   /**
    * Asks the node of `target` to compute the shard from `sources`, k other shards, and to store it.
-   * If `isWritten` is true, the shard is durable, but the caller should still verify it. Errors:
-   * also OVERLOADED, CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED, DISK_UNKNOWN.
+   * If the result has `isWritten`, the shard is durable, but the caller should still verify it.
+   * Errors include OVERLOADED, CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED and DISK_UNKNOWN.
    */
   rebuildShard(
     target: ShardAddress,
@@ -87,10 +87,7 @@ export interface StorageControl {
 const VERIFY_TIMEOUT_MS = 60_000;
 const LIST_TIMEOUT_MS = 5_000;
 const REBUILD_TIMEOUT_MS = 60_000;
-/**
- * Slowest expected rebuild rate, which scales the call's timeout. A node that is busy with clients
- * may have only this rate for all its rebuilds together.
- */
+/** Slowest expected rebuild rate, on a busy node. Scales the rebuild timeout with shard size. */
 const REBUILD_BYTES_PER_MS_MIN = 256;
 
 const VERDICTS: Readonly<Record<string, ShardVerdict>> = {

@@ -9,7 +9,7 @@ import { HAS_SIMD, WASM_PAGE_BYTES } from './wasm';
 /** Every block length is a multiple of this size, which is one SIMD vector. */
 export const VECTOR_BYTES = 16;
 
-/** A shard to compute, and the offset for its block. */
+/** A shard to compute, and the offset in the codec's memory at which to write its block. */
 export type ReconstructionTarget = ShardBlock;
 
 /** Start of the arena in the codec's memory. The first page belongs to the coding kernel. */

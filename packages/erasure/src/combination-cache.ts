@@ -4,13 +4,13 @@ import { NIBBLE_TABLE_BYTES, writeNibbleTables } from './galois-field';
 import { invertMatrix, multiplyRow } from './matrix';
 import type { Matrix } from './matrix';
 
-/** A linear combination that computes target shards from k sources, as kernel lookup tables. */
+/** The multiplication tables with which target shards are computed from k source shards. */
 export interface Combination {
-  /** For each target, for each source: two 16-byte nibble tables. */
+  /** A 32-byte GF(256) multiplication table per (output, input) shard pair, grouped by output. */
   readonly tables: Uint8Array;
 }
 
-/** Most cached decoding tables, up to 8 KiB each. Whole nodes fail, so loss patterns are few. */
+/** Maximum number of cached decoding tables. Each takes up to 8 KiB. */
 const COMBINATIONS_MAX = 256;
 
 /** Computes and caches the coefficients that derive target shards from k source shards. */
@@ -18,7 +18,7 @@ export class CombinationCache {
   readonly #matrices = new Map<string, Matrix>();
   readonly #combinations = new Map<string, Combination>();
 
-  /** Returns the tables for `targets` from exactly k `sources`, both ascending and distinct. */
+  /** Returns GF(256) tables that compute `targets` from k `sources`. Both must strictly ascend. */
   get(
     profile: ErasureProfile,
     sources: readonly number[],
@@ -28,7 +28,7 @@ export class CombinationCache {
     return this.#cached(key, () => makeCombination(this.#matrix(profile), sources, targets));
   }
 
-  /** Returns a combination with one target: the sum of `coefficients[i]` · source i. */
+  /** Returns the lookup tables that compute the sum of `coefficients[i]` times input block i. */
   ofCoefficients(coefficients: Uint8Array): Combination {
     return this.#cached(coefficients.join(), () => ({
       tables: tablesOf([coefficients]),

@@ -37,7 +37,7 @@ export function power(base: number, exponent: number): number {
 /** Size of one coefficient's two 16-entry product tables, for the low and the high nibble. */
 export const NIBBLE_TABLE_BYTES = 32;
 
-/** Writes the split tables of `coefficient`: x·c = low[x & 15] ^ high[x >> 4]. */
+/** Writes two 16-byte tables, low and high: x · coefficient = low[x & 15] ^ high[x >> 4]. */
 export function writeNibbleTables(target: Uint8Array, offset: number, coefficient: number): void {
   for (let nibble = 0; nibble < 16; nibble += 1) {
     target[offset + nibble] = multiply(coefficient, nibble);

@@ -7,8 +7,8 @@ export interface ShardBlock {
 }
 
 /**
- * The arithmetic of a `Codec`, which has checked all arguments. Every kernel computes the same
- * bytes. The first 64 KiB of the memory are the kernel's own.
+ * An implementation of the erasure coding arithmetic. All implementations give the same bytes, and
+ * leave argument checks to `Codec`. Callers must not use the first 64 KiB of `memory`.
  */
 export interface Kernel {
   readonly memory: Uint8Array;

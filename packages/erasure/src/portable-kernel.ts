@@ -19,7 +19,7 @@ interface Library {
 /** The loaded library. All kernels of a thread share it, because every call is synchronous. */
 let loaded: { library: Library; presenceOffset: number; shardsOffset: number } | undefined;
 
-/** The kernel for processors without SIMD, on top of `reed-solomon-erasure`. */
+/** Erasure coding arithmetic for processors without SIMD, using `reed-solomon-erasure`. */
 export class PortableKernel implements Kernel {
   readonly memory: Uint8Array;
   readonly #loaded = (loaded ??= loadLibrary());
@@ -56,7 +56,7 @@ export class PortableKernel implements Kernel {
     }
   }
 
-  /** Computes a linear combination with product tables, as the library takes no coefficients. */
+  /** Sums the sources times their coefficients in GF(256). The Reed-Solomon library lacks this. */
   combine(
     coefficients: Uint8Array,
     sourceOffsets: readonly number[],
@@ -81,7 +81,7 @@ function loadLibrary(): NonNullable<typeof loaded> {
   // The package's main module takes pointers, but does not export the memory that they refer to.
   // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded synchronously, on demand
   const library = require('reed-solomon-erasure/reed_solomon_erasure_bg.js') as Library;
-  // The library exports no allocator, so add memory pages for our buffers. It never uses them.
+  // The library exports no allocator, so put our buffers in new pages, which it will not allocate.
   const presenceOffset = library.memory.grow(1 + SHARDS_MAX) * WASM_PAGE_BYTES;
   return { library, presenceOffset, shardsOffset: presenceOffset + WASM_PAGE_BYTES };
 }

@@ -2,7 +2,7 @@ import { VECTOR_BYTES } from './codec';
 import type { Codec } from './codec';
 import type { ErasureProfile } from './encoding-matrix';
 
-/** Bytes of each shard that are in the arena at the same time. */
+/** Bytes of each shard that are copied into the codec's memory at a time. */
 const CHUNK_BYTES = 65_536;
 
 /**

@@ -17,7 +17,6 @@ export const WASM_PAGE_BYTES = 65_536;
 /** Whether this processor runs WebAssembly SIMD. On x86-64, V8 needs SSE4.1 for it. */
 export const HAS_SIMD = WebAssembly.validate(decodeBase64(KERNEL_WASM_BASE64));
 
-/** Cache of compiled modules by their base64 text, as a process instantiates each repeatedly. */
 const modules = new Map<string, object>();
 
 /**

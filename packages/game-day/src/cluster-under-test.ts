@@ -27,7 +27,7 @@ import type { TestedCluster } from './tested-cluster';
 
 const LEADER_TIMEOUT_MS = 15_000;
 const FAULTS_NOTICED_MS = 300;
-/** Time from a split request until the index group has split. It starts within a second. */
+/** Expected time from requesting an index group split until it is complete. */
 const SPLIT_MS = 1_500;
 
 export interface ClusterUnderTestOptions extends GameDayContext {
@@ -70,7 +70,7 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#control('node', action, names);
   }
 
-  /** Freezes a zone for `frozenMs`, and returns `thawedMs` after it runs again. */
+  /** Freezes a zone, waits `frozenMs`, resumes the zone, and waits `thawedMs`. */
   async stall(zone: string, frozenMs: number, thawedMs: number): Promise<void> {
     await this.zone('freeze', zone);
     await this.pause(frozenMs);
@@ -78,7 +78,6 @@ export class ClusterUnderTest implements TestedCluster {
     await this.pause(thawedMs);
   }
 
-  /** Lets the workload run for a time without a new fault. */
   pause(durationMs: number): Promise<void> {
     return this.#options.clock.sleep(durationMs);
   }

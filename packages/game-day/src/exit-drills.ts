@@ -40,8 +40,8 @@ export const FULL_DISKS_IN_OUTAGE = drillScenario({
     for (const key of drill.keys.slice(1)) await drill.remove(key);
     await drill.until('free space', () => drill.put('after', 2 * FILLER_BYTES), GARBAGE_TIMEOUT_MS);
     await cluster.startStopped();
-    // Up to three blobs remain: the first object that filled the disks, the object `after`, and the
-    // copy of it that was written with fewer shards during the zone outage.
+    // Up to three blobs of k + m shards may remain: the objects `filler-0` and `after`, and the
+    // reduced-redundancy blob that `after` was first written to during the zone outage.
     const { k, m } = required(await inspector.map(REQUEST_TIMEOUT_MS), 'map').settings
       .erasureProfile;
     const isClean = async () => (await countShards()) <= shardsBefore + 3 * (k + m);

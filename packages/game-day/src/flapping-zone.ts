@@ -9,7 +9,6 @@ const STALL_MS = 4_000;
 const SHORT_STALL_MS = 1_600;
 /**
  * How long the cluster keeps a flapping zone out of service after each of its first four stalls.
- * After the fifth, this delay exceeds the client outage allowed for a zone failure (P3).
  */
 const HOLD_DOWNS_MS = [1_000, 2_000, 4_000, 8_000];
 /** Time for a thawed zone to reconnect. */

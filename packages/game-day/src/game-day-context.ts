@@ -6,7 +6,7 @@ import type { ClusterMap } from '@azimuth/placement';
 export interface GameDayPlan {
   /** Directory of the running development cluster. */
   readonly data: string;
-  /** The scenario names. Null runs every scenario and pair that the cluster supports. */
+  /** The scenario names. Null runs all that the cluster supports, including double faults. */
   readonly scenarios: readonly string[] | null;
   /** Duration of the workload in each phase: before the fault, during it and after the repair. */
   readonly seconds: number;
@@ -17,7 +17,7 @@ export interface GameDayPlan {
   readonly seed?: number;
   /** Directory of the report. Without it, none is written. */
   readonly report?: string;
-  /** Continue the report: run only the scenarios that it lacks. */
+  /** Runs only the scenarios that have no result in the `report` directory yet. */
   readonly resume: boolean;
 }
 

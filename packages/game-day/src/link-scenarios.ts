@@ -14,7 +14,7 @@ function bothWays(a: string, b: string, rule: LinkRule): ScopedRule[] {
   ];
 }
 
-/** Returns a fault whose rules depend on the zone of the root leader and on the other zones. */
+/** Builds a network fault. `rulesOf` gets the metadata leader's zone and the other zones. */
 function aroundLeader(rulesOf: (leading: string, others: readonly string[]) => ScopedRule[]) {
   return async (cluster: ClusterUnderTest): Promise<void> => {
     const leading = await cluster.leadingZone();
@@ -30,7 +30,7 @@ function betweenAll(zones: readonly string[], rule: LinkRule): ScopedRule[] {
 const heal = (cluster: ClusterUnderTest): Promise<void> => cluster.healLinks();
 const common = { needs: ['links'], heal, outageMsMax: ZONE_LOSS } as const;
 
-/** Link faults. No process dies, and no process is notified. */
+/** Scenarios with network faults, such as partitions. All processes keep running. */
 export const LINK_SCENARIOS: readonly Scenario[] = [
   {
     ...common,
@@ -108,8 +108,7 @@ export const NODE_FAULT_SCENARIOS: readonly Scenario[] = [
   {
     ...nodeFault,
     name: 'disk-error',
-    // The fault hits all disks of a server. With one server per zone, ONEZONE_IA data would be
-    // lost.
+    // Needs separate storage servers: wiping a zone's only server would lose ONEZONE_IA data.
     needs: ['faults', 'storageServers'],
     story: 'All disk accesses of one storage node fail. Then it gets empty disks.',
     inject: (cluster) => cluster.faults({ diskErrors: 'all' }, cluster.anyNode('storage')),

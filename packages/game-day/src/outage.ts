@@ -1,6 +1,6 @@
 import type { RequestFailure, RequestKind } from './workload/workload';
 
-/** Read and write downtime in ms: from a fault to the last failed request before the next one. */
+/** Read and write downtime in ms: from a fault to the last failed request before the next fault. */
 export interface Outage {
   readonly read: number;
   readonly write: number;

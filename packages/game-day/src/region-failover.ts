@@ -42,7 +42,7 @@ async function runDrill(options: RunOptions): Promise<ScenarioResult> {
   try {
     const before = `${prefix}/before/`;
     await one.write(before, phaseSeconds);
-    // Drain replication first: a copy whose acknowledgement is lost would count as missing.
+    // Drain before the kill, or the failover may report delivered, unacknowledged copies as lost.
     while ((await regions.backlog(one.name, two.name)) > 0) await clock.sleep(PAUSE_MS);
     await cluster.node('kill', ...cluster.nodes('replication'));
     const load = one.write(`${before}lost-`, phaseSeconds);

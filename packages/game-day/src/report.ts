@@ -135,7 +135,7 @@ function renderTimelineRow(
   const bar = (from: number, to: number, colour: string): string =>
     `<rect x="${x(from)}" y="${top + 4}" width="${((to - from) * scale).toFixed(1)}" ` +
     `height="${ROW_HEIGHT - 8}" fill="${colour}"/>`;
-  // Draw equal marks only once: thousands of them may share one position.
+  // Deduplicate the SVG elements: thousands of failures may fall on the same pixel.
   const marks = new Set(
     failuresAt.map(({ kind, at }) => {
       const y = top + (kind === 'read' ? 5 : 15);

@@ -25,11 +25,7 @@ export function scenarioNames(): readonly string[] {
   return chooseScenarios(null).map(({ name }) => name);
 }
 
-/**
- * The scenarios with these names; null selects all scenarios and pairs.
- *
- * @throws StoreError INVALID_ARGUMENT
- */
+/** Selects scenarios by name; null selects all. @throws StoreError INVALID_ARGUMENT if unknown */
 export function chooseScenarios(names: readonly string[] | null): readonly Scenario[] {
   const byName = new Map(SCENARIOS.map((scenario) => [scenario.name, scenario]));
   const find = (name: string): Scenario => required(byName.get(name), name);

@@ -17,7 +17,7 @@ export const CALM = {
   heal: () => Promise.resolve(),
 } satisfies Scenario<TestedCluster>;
 
-/** Scenario defaults for a fault that needs no cluster flag and heals by restarting processes. */
+/** Defaults for scenarios that run on any test cluster and heal by restarting processes. */
 const PROCESS_FAULT = {
   needs: [],
   outageMsMax: ZONE_LOSS,
@@ -132,7 +132,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...CLOCK_SCENARIOS,
 ];
 
-/** Pairs of simultaneous faults. With `keepsService`, the outage limit of `first` applies (P3). */
+/** Pairs of simultaneous faults. `keepsService`: allow only the downtime of `first` alone (P3). */
 export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
@@ -148,7 +148,7 @@ export const PAIRS = [
   { first: 'gateway-partition', second: 'storage-freeze', keepsService: true },
   { first: 'disk-full', second: 'gateway-kill', keepsService: true },
   { first: 'clock-step', second: 'gateway-kill', keepsService: true },
-  // Cluster time stays ahead long after a clock step, which must not block a disk replacement.
+  // A forward clock jump leaves future timestamps behind, which must not block a disk replacement.
   { first: 'clock-step', second: 'node-wipe', keepsService: true },
   { first: 'zone-partition', second: 'bit-rot', keepsService: false },
   { first: 'zone-partition-bridge', second: 'leader-kill', keepsService: false },
@@ -166,8 +166,8 @@ export interface Progress {
 }
 
 /**
- * Yields each scenario once. With a target, it repeats them under new names until that many
- * operations are checked, or until a whole round adds none. Skips scenarios that have already run.
+ * Yields each scenario that has not run yet. If `target` is set, repeats them until that many
+ * client operations have been checked for consistency, or until a whole round adds none.
  */
 export function* rounds<Cluster>(
   scenarios: readonly Scenario<Cluster>[],
@@ -192,7 +192,7 @@ export function* rounds<Cluster>(
 export function pairOf(first: Scenario, second: Scenario, keepsService: boolean): Scenario {
   const separates = [first, second].flatMap((each) => each.separates ?? []);
   const needs = new Set([...first.needs, ...second.needs]);
-  // These faults need separate storage servers, or together they would stop two whole zones.
+  // If both roles shared servers, a metadata fault plus a storage fault would stop two whole zones.
   if (separates.includes('metadata') && separates.includes('storage')) needs.add('storageServers');
   return {
     name: `${first.name}+${second.name}`,

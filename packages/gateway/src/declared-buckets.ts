@@ -9,7 +9,7 @@ import type { GatewayConfig } from './gateway-config';
 import { newBucketOf } from './s3/bucket/new-bucket';
 
 const RETRY_MS = 250;
-/** Interval of the job that creates the configured buckets. After one success it is a no-op. */
+/** A job must have an interval, although this one has nothing to do once the buckets exist. */
 const INTERVAL_MS = 86_400_000;
 
 /**

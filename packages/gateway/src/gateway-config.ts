@@ -31,7 +31,7 @@ export const gatewayConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
   ...CONSOLE_SHAPE,
-  /** Directory with the admin identity, which a static node needs for the admin API. */
+  /** Directory with the admin API's TLS identity, for a node without a server data directory. */
   adminTlsDirectory: z.string().min(1).optional(),
   /** Control URL of `azimuth dev`, through which operators can kill zones. */
   gameDayUrl: unsafe(redacted(z.url().optional())),
@@ -39,7 +39,7 @@ export const gatewayConfigSchema = z.object({
   encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events are buffered. A crash loses the buffer. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
-  /** Port for S3 requests. Default: `port`; a free port on a static node. */
+  /** Port for S3 requests. Default: `port`; a free port with `azimuth gateway`. */
   httpPort: portSchema.default(0),
   /** The region that requests are signed for. */
   region: regionSchema.default('us-east-1'),
@@ -60,7 +60,7 @@ export const gatewayConfigSchema = z.object({
   httpsKey: z.string().min(1).optional(),
   /** Port for buckets as websites, for anonymous readers. 0 picks a free port. Default: off. */
   websitePort: portSchema.optional(),
-  /** Accepts Signature Version 2 in headers too, for clients that know no other signature. */
+  /** Accepts Signature Version 2 in the Authorization header, for clients that lack Version 4. */
   allowSignatureV2: z.boolean().default(false),
   /** Refuses Signature Version 2 in URLs and POST forms, where SDKs still use it. */
   refusePresignedV2: z.boolean().default(false),

@@ -82,7 +82,6 @@ export function openIdentity(config: GatewayConfig, parts: IdentityParts) {
     operatorAccountId: root.accountId,
     keys,
     committer,
-    /** Serves IAM, STS and KMS. */
     queryApi: {
       serve: (request: Parameters<QueryApi['serve']>[0]) =>
         isKmsRequest(request) ? serveKms(request, kmsApi) : queryApi.serve(request),

@@ -75,8 +75,8 @@ const LOCAL_DOMAIN = 'localhost';
  * Serves S3, IAM, STS and the admin API, the console, and the admin port. The caller owns `parts`
  * and must close them after `close`.
  *
- * @throws StoreError INVALID_ARGUMENT for weak credentials or a file that is refused; the socket
- *   error of a port in use.
+ * @throws StoreError INVALID_ARGUMENT for weak credentials or an invalid file named in `config`;
+ *   the socket error of a port in use.
  */
 export function startGateway(
   config: GatewayConfig,
@@ -279,7 +279,7 @@ function operationContextOf(
     destinations: destinationInspector(rootKey ?? null, { network, clock }),
     targets: new Targets({ metadata, view, network, clock, rootKey }),
     tails: new EventTails({ metadata, view, clock }),
-    // Set per request in a copy of the context. V8 copies faster if the field already exists.
+    // Placeholder: V8 copies this object faster if a field that requests override already exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteLimiter(),
     formUploads: formUploadLimiter(),

@@ -2,13 +2,13 @@
 import { descriptorBudget } from '@azimuth/common';
 
 const MIB = 1024 * 1024;
-/** Cap on the default body memory: enough for 500 slow 4+2 uploads from one account. */
+/** Cap on the default size of the memory that buffers uploads and downloads. */
 const BODY_MEMORY_BYTES_MAX = 720 * MIB;
 const BODY_MEMORY_BYTES_MIN = 64 * MIB;
 const CONNECTIONS_MAX = 4_096;
 /** File descriptors reserved for Node itself, listening ports, logs and inter-node connections. */
 const BASE_DESCRIPTORS = 128;
-/** File descriptors per transfer: at 4+2, six shards with two files each, and remote sockets. */
+/** File descriptors budgeted for the shard files and sockets of one upload or download at 4+2. */
 const DESCRIPTORS_OF_TRANSFER = 16;
 const TRANSFERS_MIN = 8;
 const DOWNLOADS_MIN = 64;
@@ -25,8 +25,8 @@ export function defaultConnectionsMax(descriptors: number): number {
 }
 
 /**
- * Returns the limit on in-flight S3 requests. It keeps one account's share of requests (7/8) below
- * one IP address's share of connections (3/4), so a busy client can still connect for admin calls.
+ * Limits in-flight S3 requests so that a busy client can still connect for admin calls. An account
+ * may use 7/8 of the result, which must be below the 3/4 of `connectionsMax` that one IP may open.
  */
 export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: number): number {
   return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));

@@ -28,8 +28,8 @@ interface Opened {
 }
 
 /**
- * The directory of one database. It adds what the engine lacks: a reliable sync, checkpoints and
- * verification. These apply to the database that it opened last. Methods fail with `KvError`, with
+ * Opens a LevelDB directory, and adds what LevelDB lacks: a reliable sync, checkpoints and
+ * verification. These use the handle from the latest `open`. Methods fail with `KvError`, with
  * StoreError STATE_CORRUPT, or with an error of the file system.
  */
 export class KvDirectory {
@@ -63,7 +63,7 @@ export class KvDirectory {
   /**
    * Resolves when all earlier writes survive a power loss. One call at a time.
    *
-   * @param isFlushed true leaves nothing in a log. That is needed after a failed write or sync.
+   * @param isFlushed flush the memtable, not just the WAL. Required after a failed write or sync.
    */
   async sync(isFlushed = false): Promise<void> {
     const { logs } = this.#opened;
@@ -87,10 +87,10 @@ export class KvDirectory {
   }
 
   /**
-   * Lists the files from which `restoreCheckpoint` recreates the current content. No write may run.
-   * Compactions go on, so a file may be gone before the caller has linked it.
+   * Lists the database files to hard-link for a checkpoint. The caller must pause writes.
+   * Compactions continue, so a listed file may vanish before it is linked.
    *
-   * @throws StoreError NOT_FOUND when that has happened already: try again
+   * @throws StoreError NOT_FOUND if a file vanished during this call: try again
    */
   checkpoint(): Promise<readonly KvFile[]> {
     return this.#opened.levelFiles.list();

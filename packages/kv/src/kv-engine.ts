@@ -37,18 +37,18 @@ export interface KvDatabase extends KvReader {
   write(operations: readonly KvOperation[]): Promise<void>;
   snapshot(): KvSnapshot;
   /**
-   * Iterates over a range as of this call. An iterator skips a table that it cannot read, and
-   * reports that only at the end of the range; `readPage` reports it at once.
+   * Iterates over a range as of this call. It skips an unreadable SSTable, and fails only at the
+   * end of the range. Use `readPage` to fail at once.
    */
   iterator(range: KvRange): KvIterator<KvEntry>;
   /** Like `iterator`, without the values. */
   keys(range: KvRange): KvIterator<Buffer>;
   /**
-   * Flushes the memtable to a durable table. A failure is not reported here, but makes all later
-   * writes fail, except when the failure was in creating a new log file.
+   * Flushes the memtable to a durable table, but resolves even if that fails. A failure to create
+   * the new log file goes unreported. Any other failure makes all later writes fail.
    */
   flush(): Promise<void>;
-  /** Frees the space of overwritten and deleted records. Only later writes report a failure. */
+  /** Frees the space of dead records. Resolves even on failure, which makes later writes fail. */
   compact(): Promise<void>;
   /** Waits for pending writes, and closes snapshots and iterators. It does not sync. */
   close(): Promise<void>;

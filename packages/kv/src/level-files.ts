@@ -19,13 +19,13 @@ export interface KvFile {
   readonly sizeBytes: number;
   readonly path: string;
   /**
-   * Verifies the file's own checksums from `fromBytes` on, reading the hard link `linkPath`. Set
-   * only for write-ahead logs, whose corrupt records LevelDB would skip silently.
+   * Verifies the file's checksums from `fromBytes` on. `linkPath` is the caller's hard link to the
+   * file. Set only for write-ahead logs, whose corrupt records LevelDB would skip silently.
    */
   readonly isIntact?: (linkPath: string, fromBytes: number) => Promise<boolean>;
 }
 
-/** A preserved file of a checkpoint. `read` yields its first `sizeBytes`, and verifies them. */
+/** A checkpoint file to restore from. `read` yields its first `sizeBytes`, and verifies them. */
 interface PreservedFile extends KvFile {
   read(): AsyncIterable<Buffer>;
 }

@@ -13,7 +13,7 @@ const SKIPPED = { log: 'Ignoring error', records: '(ignoring error)' };
 
 /** Length and CRC-32C of the synced prefix of a log file. */
 type Prefix = readonly [sizeBytes: number, checksum: number];
-/** The synced prefix of each log, by file name. */
+/** The length and checksum of the synced part of each LevelDB WAL file, by file name. */
 type Prefixes = Readonly<Record<string, Prefix>>;
 
 const NOTHING: Prefix = [0, 0];
@@ -38,7 +38,7 @@ export class SyncedLogs {
     this.#files = files;
   }
 
-  /** Verifies the synced logs, before LevelDB opens (G1). @throws StoreError STATE_CORRUPT */
+  /** Checksums LevelDB's WAL files. Call before it opens (G1). @throws StoreError STATE_CORRUPT */
   async verify(): Promise<void> {
     const names = (await this.#files.readdir(this.#directory).catch(nullIfMissing)) ?? [];
     if (!names.includes(SYNCED_PATH)) return;
@@ -68,7 +68,7 @@ export class SyncedLogs {
       throw corrupt('log');
   }
 
-  /** Makes all earlier writes durable, unless a write or sync has failed (G2). One at a time. */
+  /** Makes earlier writes durable, unless a write or sync failed (G2). Calls must not overlap. */
   async sync(): Promise<void> {
     const synced: Record<string, Prefix> = {};
     for (const name of await levelLogs(this.#files, this.#directory)) {
@@ -82,7 +82,7 @@ export class SyncedLogs {
       await draft.datasync();
     });
     await this.#files.rename(`${path}.draft`, path);
-    // This also syncs the names of the logs.
+    // Makes the rename durable, and with it the directory entries of new log files.
     await this.#files.syncDirectory(this.#directory);
     this.#synced = synced;
   }
@@ -100,7 +100,7 @@ export class SyncedLogs {
   }
 }
 
-/** Extends a prefix's length and checksum up to `endBytes`, or to the end of the file. */
+/** Returns the length and CRC of the file up to `endBytes` or its end, resuming from `start`. */
 async function extend(file: OpenFile, start: Prefix, endBytes: number): Promise<Prefix> {
   let prefix = start;
   for await (const chunk of readChunks(file, start[0], endBytes)) {

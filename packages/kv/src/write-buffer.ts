@@ -4,7 +4,7 @@ const TABLES_SHARE = 1 / 4;
 const RECORD_OVERHEAD_BYTES = 32;
 /** LevelDB's flush threshold as a multiple of ours. It is higher, so that we flush first. */
 const BACKSTOP_FACTOR = 1.25;
-/** Growth step as a fraction of `minBytes`, so that disk space can be reserved gradually. */
+/** The write buffer grows by this fraction of its minimum size at a time. */
 const STEP_SHARE = 1 / 16;
 
 /** A put, or a delete if `value` is absent. */
@@ -29,9 +29,9 @@ interface BufferedTables {
 }
 
 /**
- * Decides when LevelDB flushes its memtable. Under random reads, each new table triggers a rewrite
- * of all others, so with a fixed buffer, write amplification would grow with the store. This buffer
- * grows with the store instead. See docs/decisions/0027-checkpoints-as-snapshots.md.
+ * Decides when LevelDB flushes its memtable. Under random access, LevelDB's seek compaction
+ * rewrites all tables after each flush. To bound write amplification, the memtable size therefore
+ * grows with the store. See docs/decisions/0027-checkpoints-as-snapshots.md.
  */
 export class WriteBuffer {
   readonly #tables: BufferedTables;
@@ -46,7 +46,7 @@ export class WriteBuffer {
     this.#capacityBytes = limits.minBytes;
   }
 
-  /** LevelDB's fixed `writeBufferSize`: above our own limit, so that this class flushes first. */
+  /** LevelDB's `writeBufferSize`: high enough that this class flushes before LevelDB would. */
   static backstopBytes({ minBytes, maxBytes = minBytes }: WriteBufferLimits): number {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }

@@ -16,7 +16,7 @@ interface ClusterClockOptions extends Omit<MajorityClockOptions, 'voters' | 'onT
   readonly logger: Logger;
 }
 
-/** A metadata node's time source. It logs wall clock jumps, and accepts those that persist. */
+/** A metadata node's time source. After a wall clock jump, it trusts the new time if it lasts. */
 export class ClusterClock {
   readonly majority: MajorityClock;
   readonly #steady: SteadyClock;
@@ -32,19 +32,19 @@ export class ClusterClock {
     this.#steady = new SteadyClock({ clock: this.majority, rootTime, holdMs });
   }
 
-  /** Returns the clock reading for a log entry; undefined until all replicas support readings. */
+  /** Returns the time to put in a Raft entry; undefined until all replicas support that field. */
   read(): ClockReading | undefined {
     return this.#isUpgraded ? this.#steady.read() : undefined;
   }
 
-  /** Returns this node's clock skew and any unaccepted jump; undefined without a majority time. */
+  /** Reports clock skew and unconfirmed clock jumps; undefined until most nodes sent their time. */
   status(): ClockStatus | undefined {
     if (!this.majority.isKnown) return undefined;
     const skewMs = Math.round(this.#options.clock.wallMs() - this.majority.wallMs());
     return { skewMs, jump: this.#steady.jump() };
   }
 
-  /** Accepts a wall clock jump. @throws StoreError PRECONDITION_FAILED, UNAVAILABLE */
+  /** Declares `wallMs` correct after a jump. @throws StoreError PRECONDITION_FAILED, UNAVAILABLE */
   accept(wallMs: number): void {
     if (!this.#isUpgraded) {
       throw new StoreError('PRECONDITION_FAILED', {

@@ -18,7 +18,7 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly group: RaftGroup;
   readonly machine: GroupStateMachine<T>;
   readonly clock: TimeSource;
-  /** Supplies the clock reading for each log entry; none if absent. See `ClusterClock`. */
+  /** If set, each proposed log entry also carries a reading of this clock. See `ClusterClock`. */
   readonly clusterClock?: { read(): ClockReading | undefined; accept(wallMs: number): void };
   readonly random: Random;
   /** Called before a command is proposed. */
@@ -100,7 +100,7 @@ export class GroupEndpoint<T extends CommandSet> {
         hint: 'delete objects or enlarge the volumes',
       });
     }
-    // Accept the wall clock's jump first, so that this very entry replicates the accepted time.
+    // An operator confirms a clock jump. Apply that first, so that this entry carries the new time.
     if (command.name === 'AcceptClock')
       this.#clusterClock?.accept((command.args as { wallMs: number }).wallMs);
     const reading = this.#clusterClock?.read();
@@ -116,13 +116,13 @@ export class GroupEndpoint<T extends CommandSet> {
     return encoded as Buffer;
   }
 
-  /** Proposes this node's own command. @throws StoreError as {@link submit}, or on rejection */
+  /** Proposes an internal command. @throws StoreError as {@link submit}, or on rejection */
   async propose(name: string, args: unknown): Promise<unknown> {
     const encoded = await this.submit({
       version: COMMAND_VERSION,
       name,
       commandId: this.#random.bytes(16).toString('hex'),
-      // Use log time: a lagging wall clock would get the command rejected as expired.
+      // Not the local wall clock: if that lags, the command would be rejected as expired.
       issuedMs: this.nowMs(),
       args,
     });
@@ -141,7 +141,7 @@ export class GroupEndpoint<T extends CommandSet> {
   }
 
   /**
-   * Rejects a read while a failed batch of log entries is rolled back. Call right before reading.
+   * Rejects a read while partly applied log entries are being undone. Call right before reading.
    * @throws StoreError UNAVAILABLE
    */
   requireReadable(): void {

@@ -107,7 +107,7 @@ function isRecoverable(error: unknown): boolean {
   return hasCode(error, 'STATE_CORRUPT', 'LOG_CORRUPT', 'DISK_FULL') || isResourceExhaustion(error);
 }
 
-/** Starts the node as soon as the process has the resources. Null when `signal` aborts first. */
+/** Starts the node, waiting out a lack of file descriptors or memory. Null if `signal` aborts. */
 async function reopen(
   options: MetadataNodeOptions,
   signal: AbortSignal,

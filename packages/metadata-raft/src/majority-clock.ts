@@ -15,7 +15,7 @@ export interface MajorityClockOptions {
   readonly client: Pick<WatchingMetadataClient, 'queryLeaders'>;
   readonly peerList: Pick<PeerList, 'peers'>;
   readonly driver?: { readonly isQuiesced: boolean };
-  /** The metadata nodes whose clocks count. */
+  /** Returns the ids of the metadata nodes, a majority of whose clocks determines the time. */
   readonly voters: () => readonly string[];
   /** Called every two seconds once the time is known. */
   readonly onTick?: () => void;
@@ -27,12 +27,12 @@ interface Offset {
   readonly maxMs: number;
 }
 
-/** The local node's offset: unbounded, since it agrees with any reading of its own clock. */
+/** The range of clock offsets that this node votes for: any, so only peers constrain its clock. */
 const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
 
 /**
- * The latest time that the clocks of most metadata nodes have reached (O-26). Log entries get this
- * time. So a clock that jumps ahead on a minority ends no retention and expires no object.
+ * The latest time that a majority of metadata nodes' clocks have reached (O-26). It timestamps log
+ * entries, so fast clocks on a minority cannot expire Object Lock retention or objects early.
  */
 export class MajorityClock {
   readonly #options: MajorityClockOptions;
@@ -70,7 +70,8 @@ export class MajorityClock {
 
   #poll(): void {
     const { clock, client, peerList, voters } = this.#options;
-    // Take the voters from Raft: the stored node list cannot be updated until the time is known.
+    // Take the voters from Raft. The stored node list may be stale, and the command that would
+    // update it needs a timestamp from this clock.
     const only = peerList.peers.filter(({ nodeId }) => voters().includes(nodeId));
     const sentMs = (this.#polledMs = clock.monotonicMs());
     client.queryLeaders(
@@ -92,9 +93,9 @@ export class MajorityClock {
   }
 
   /**
-   * Returns this node's wall clock, corrected as far as the majority disagrees with it.
+   * Returns this node's wall time, clamped to the range that a majority of nodes confirms.
    *
-   * @throws StoreError UNAVAILABLE before a majority has told its time
+   * @throws StoreError UNAVAILABLE until a majority has reported its time
    */
   wallMs(): number {
     if (this.#confirmed === null) {
@@ -112,7 +113,7 @@ export class MajorityClock {
     return this.#options.clock.monotonicMs();
   }
 
-  /** Recomputes the majority's offset. The last reported offset of a down node still counts. */
+  /** Recomputes the median clock offset of the voters. A down node's last report still counts. */
   #count(): void {
     const voters = this.#options.voters();
     const offsets = voters.flatMap((id) =>

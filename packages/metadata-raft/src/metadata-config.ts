@@ -23,15 +23,15 @@ export const metadataConfigSchema = z.object({
   region: bootstrapOnly(z.string().min(1).default('us-east-1')),
   /** The zones of the cluster. */
   zones: bootstrapOnly(z.array(z.string().min(1)).min(1)),
-  /** Lets the cluster start with one zone and grow. Default: true; false on a static node. */
+  /** Lets the cluster start with one zone and grow. Default: true; false if `nodeId` is set. */
   canGrow: bootstrapOnly(z.boolean().default(false)),
   /** The initial number of index groups. */
   indexGroups: bootstrapOnly(z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1)),
   /** An index group splits when it has more versions than this. */
   indexGroupVersionsMax: z.coerce.number().int().min(1).default(40_000_000),
   /**
-   * Data shards `k` and parity shards `m` of large objects. Default: `profile`; 4+2 on a static
-   * node.
+   * Data shards `k` and parity shards `m` of large objects. Default: the `profile` setting; 4+2 on
+   * a node configured by `nodeId`.
    */
   erasureProfile: bootstrapOnly(profileSchema.default({ k: 4, m: 2 })),
   /** The profile of objects up to `replicaBytesMax`. */
@@ -76,11 +76,11 @@ export const metadataConfigSchema = z.object({
     .min(0)
     .default(256 * 1024 * 1024),
   /**
-   * When a node is down for longer than this, its slots move to other nodes. 0: at once. They never
-   * move while the node's whole zone is down. That needs `azimuth zone retire`.
+   * When a node is down for longer than this, its shards are rebuilt on other nodes. 0: at once. If
+   * its whole zone is down, they are rebuilt only after `azimuth zone retire`.
    */
   nodeGraceMs: z.coerce.number().int().min(0).default(DEFAULT_GROUP_PLAN_OPTIONS.nodeGraceMs),
-  /** The failure that acknowledged data must survive: `zone` or `zone+1`. */
+  /** What acknowledged data must survive: losing a `zone`, or a zone and a node (`zone+1`). */
   survive: bootstrapOnly(z.enum(['zone', 'zone+1']).default('zone')),
   /** Shortens the day that lifecycle rules and restores count in, so that they can be tested. */
   lifecycleDaySeconds: bootstrapOnly(unsafe(z.coerce.number().int().min(1).max(86_400).optional())),

@@ -245,7 +245,7 @@ export class MetadataNode {
       driver: this.#driver,
       seen: nodes.seen,
       commitsElsewhere: () => this.#reconciler.commitsElsewhere,
-      // Contact the configured peers too: a rolled-back replica's member list may lack them.
+      // Include the configured peers: a replica restored from an old copy may not know them.
       handshakes: new HandshakeClient(options, () => [...options.peers, ...this.#neighbours()]),
       onPeer: (handshake) => this.#learnPeers(handshake),
       onStale: (staleness) => nodes.onStale(staleness),
@@ -369,7 +369,7 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  /** True while `root` and all local index groups, except moving ones, know their leader. */
+  /** True while this node knows the leader of `root` and of each assigned group it votes in. */
   get isReady(): boolean {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
     const { nodeId } = this.#options;
@@ -417,7 +417,8 @@ export class MetadataNode {
     const { dataDirectory, logger } = this.#options;
     const closings = Array.from(this.#machines.values(), (each) => each.close());
     await Promise.allSettled(closings);
-    // Close `root` last: its lock keeps a new process from deleting the other state machines.
+    // Close `root` last. Its database lock keeps out a new process, which would assume a crash and
+    // delete the other state machines while they are still open.
     closings.push(this.root.machine.close());
     await Promise.allSettled(closings);
     try {
@@ -471,7 +472,7 @@ export class MetadataNode {
     });
   }
 
-  /** Adopts a peer's newer member list. A node that missed a change may know no leader. */
+  /** Adopts a peer's newer member list, as the leader may be a node that we do not know yet. */
   #learnPeers({ members, mapVersion }: Handshake): void {
     const { peerList, transport } = this.#network;
     const isNews = members.some(
@@ -506,8 +507,7 @@ export class MetadataNode {
           };
           const preface = prefaceOf(call);
           let admit: (() => void) | undefined;
-          // Decode the peer's preface in a request, so that a malformed one cannot crash the
-          // process.
+          // Decode lazily, so that a malformed `preface` fails a request instead of the process.
           const check = (): void => {
             admit ??= this.#history.admission(
               preface === null ? NO_HISTORY : decodeWith(historySchema, preface),
@@ -535,8 +535,8 @@ function initialMemberOf({ nodeId, zone, host, port }: MetadataPeer): MetadataNo
 }
 
 /**
- * Returns the index groups created at bootstrap. Raising `indexGroups` later has no effect, since
- * the extra, empty groups would be mistaken for the results of splits.
+ * Returns the index groups created at bootstrap. Raising `indexGroups` later has no effect: a new
+ * group must get its keys by splitting an existing one, and cannot start empty.
  */
 function initialGroups({ settings, logger }: MetadataNodeOptions, root: RootCommandSet): string[] {
   const { indexGroups, foundedIndexGroups = indexGroups } = root.state.settings() ?? settings;

@@ -25,22 +25,22 @@ import type { NodeRuntime } from '@azimuth/runtime';
 /** Minimum LevelDB write buffer, shared by all index groups. `WriteBuffer` says why it is large. */
 const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /**
- * Caps the initial LevelDB write buffers at this fraction of the disk space set aside for a full
- * volume, because startup must be able to flush them.
+ * Caps the initial LevelDB write buffers at this fraction of the emergency disk space reserve, so
+ * that startup can flush them even when the volume is otherwise full.
  */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
-/** Maximum write buffer of one index group. Crash recovery replays this much. */
+/** Maximum LevelDB write buffer of one index group. It bounds the log replay after a crash. */
 const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
 /** Fraction of memory to which the LevelDB write buffers of all index groups may grow. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
-/** Disk space reserved per byte of write buffer. Crash recovery copies the log and flushes it. */
+/** Disk bytes reserved for LevelDB's crash recovery, per byte that its write buffer grows. */
 const RECOVERY_SPACE_FACTOR = 1.5;
 /** Suffix of the empty file that names a directory's Raft group: `state/index-1/index-1.group`. */
 const NAME_SUFFIX = '.group';
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
-/** File with the index group count. Disaster recovery needs it if this node hosts only some. */
+/** File that stores how many index groups the cluster has, for use in disaster recovery. */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<
@@ -70,8 +70,8 @@ export function markStatesCorrupt({ files, dataDirectory, logger }: NodeStorageO
 
 /**
  * After a crash, deletes an index group's state if a snapshot and the Raft log from `logStart` can
- * rebuild it. The state would be rebuilt anyway, so this avoids a useless LevelDB recovery. Call it
- * while this process has the root group's state open.
+ * rebuild it. The state would be rebuilt anyway, so this avoids a useless LevelDB recovery. Open
+ * the root group's state first: its LevelDB lock proves that no other process uses these files.
  */
 export async function removeUnclosedState(
   { files, random, dataDirectory, logger }: NodeStorageOptions,
@@ -122,7 +122,10 @@ async function labelDirectory(files: FileSystem, directory: string, group: strin
   await files.writeFile(join(directory, group + NAME_SUFFIX), '').catch(() => undefined);
 }
 
-/** Deletes the files of a replica whose log is dropped. The snapshots go last. */
+/**
+ * Deletes the files of a removed Raft replica. Its snapshot directory goes last, because startup
+ * looks for that directory to finish a deletion that a crash interrupted.
+ */
 export async function removeGroupFiles(
   files: FileSystem,
   dataDirectory: string,
@@ -154,8 +157,8 @@ export function writeGroupCount(
 }
 
 /**
- * Quarantines the log and the snapshots before a replica is rebuilt from its peers, which may be
- * the ones that are wrong. Hard links make this fast at any size.
+ * Saves a copy of the log and snapshots before a replica is rebuilt from its peers, in case the
+ * peers' data turns out to be wrong. Hard links make this fast at any size.
  */
 export function quarantineReplica({
   files,
@@ -228,9 +231,9 @@ function stateDirectory(dataDirectory: string, group: string): string {
 }
 
 /**
- * Opens the state machine of a group. An index group also has value files.
+ * Opens the state machine of a Raft group.
  *
- * @param indexGroups how many index groups share the memory
+ * @param indexGroups how many index groups share the node's memory for write buffers
  */
 export async function openMachine<T extends CommandSet>(
   options: NodeStorageOptions,
@@ -262,8 +265,8 @@ export async function openMachine<T extends CommandSet>(
 }
 
 /**
- * Returns an index group's write buffer limits. Crash recovery needs disk space to flush the
- * buffer, so growth beyond the minimum first preallocates a file, which is deleted after a crash.
+ * Returns an index group's write buffer limits. Before the buffer grows past its minimum, a file
+ * reserves disk space. Crash recovery deletes that file, to have room to flush the buffer.
  */
 export function writeBufferOf(
   { files, process, reserve }: NodeStorageOptions,

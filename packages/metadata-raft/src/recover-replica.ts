@@ -57,12 +57,12 @@ export interface StoppedReplica {
 export interface GroupEnd {
   readonly group: string;
   readonly directory: string;
-  /** A directory whose log has an older term, but more entries. The two may have forked. */
+  /** The directory of another replica whose log is longer but of an older term: a possible fork. */
   readonly longerIn?: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
-  /** When a node with this log was last in contact, judging by its `root` log; null if unknown. */
+  /** Time of the newest `root` group entry on the nodes that have this log; null if unknown. */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
@@ -73,7 +73,7 @@ export interface GroupEnd {
 
 interface OpenGroup extends GroupEnd {
   readonly term: number;
-  /** Set when the newest snapshot replaces the log. */
+  /** The newest snapshot, if the log lacks its last entry and so must restart from it. */
   readonly snapshot: SnapshotMark | null;
   readonly log: GroupLog;
   readonly snapshots: SnapshotStore;
@@ -105,8 +105,8 @@ async function hasCorruption(snapshots: SnapshotStore): Promise<boolean> {
 }
 
 /**
- * Makes `node` the only voter of all Raft groups, and returns the root group's new history. It only
- * appends to the logs, unless it must copy groups from other directories. The node must not start
+ * Makes `node` the only voter of all Raft groups, and returns the root log's new position. It only
+ * appends to the logs, unless `replica.others` has newer ones to copy. The node must not start
  * before this resolves. After a crash, call it again with a higher `recovery.epoch`.
  *
  * @throws StoreError as {@link inspectReplica}; DISK_FULL, DISK_FENCED
@@ -125,7 +125,8 @@ export async function recoverReplica(
       copyNewerGroups(replica, wal, others),
     );
     const groups = await newestEnds(replica, [{ directory, wal }]);
-    // Force a state rebuild: a state ahead of its truncated log would skip the new entries.
+    // Remove the clean-shutdown marker, so that the state machines are rebuilt. One that has
+    // applied past the end of a damaged log would skip the new entries that reuse those indexes.
     if (groups.some(({ isDamaged }) => isDamaged)) takeStateClosed(files, directory);
     const voter = { ...node, incarnation: wal.incarnation, state: 'voter', mayLead: true } as const;
     const writes = groups.map((end) =>
@@ -136,7 +137,7 @@ export async function recoverReplica(
     for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
       files.rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
-    // An empty epoch id matches any id, because the node computes the real one only later.
+    // The new term gets its random `id` only once the node runs. An empty one matches any id.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
   } finally {
     await wal.close();
@@ -193,7 +194,7 @@ async function newestEnds(
 ): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
   for (const each of all) {
-    // A directory without a WAL was just restored from a backup, which verified its snapshots.
+    // No WAL means that a backup was just restored here. The restore verified the snapshots.
     const isRead = verifiesSnapshots && each.wal !== null;
     for (const end of await endsIn(each, replica))
       ends.push({ ...end, isRotten: isRead && (await hasCorruption(end.snapshots)) });
@@ -285,10 +286,7 @@ async function copyNewerGroups(
   for (const end of foreign) await copyGroup(end, replica, wal);
 }
 
-/**
- * Replaces our replica of a Raft group with the one in another directory. After a crash, ours is
- * either complete or still behind the source, so a retry copies it again.
- */
+/** Replaces our replica of a Raft group with the newer one `end`. Safe to rerun after a crash. */
 async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
   const { directory, files } = replica;
   const { group, log, snapshots } = end;

@@ -4,35 +4,35 @@ import { StoreError } from '@azimuth/common';
 import { CLOCK_TOLERANCE_MS } from '@azimuth/records';
 import type { ClockJump } from '@azimuth/records';
 
-/** Drift between the wall clock and the monotonic clock that still counts as stable. */
+/** A larger shift of the wall clock against the monotonic clock counts as a clock jump. */
 const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
 /**
- * The largest backward jump of the wall clock that is accepted without an operator. If the new time
- * is wrong, retention periods are shortened by as much.
+ * The largest backward jump of the wall clock that is accepted without an operator. If the jump is
+ * wrong, new objects are backdated, so their retention ends early by up to this much.
  */
 const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
-  /** The wall time that most metadata nodes agree on. Its errors propagate to our callers. */
+  /** The wall time that most metadata nodes agree on. Reading it may throw. */
   readonly clock: TimeSource;
-  /** Returns the replicated log time of this node's replica of the root Raft group. */
+  /** Returns this clock's state as last recorded in the root Raft group's log. */
   readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
   /** How long the wall clock must stay stable after a jump before its new time is trusted. */
   readonly holdMs: number;
 }
 
 /**
- * Detects jumps of the wall clock. It carries the last accepted time forward with the monotonic
- * clock. The log of `root` passes that time to the other nodes, and across restarts.
+ * Detects wall clock jumps by comparison with a reference time that follows the monotonic clock.
+ * The root Raft group's log stores the reference time, so nodes share it and it survives restarts.
  */
 export class SteadyClock {
   readonly #options: SteadyClockOptions;
   #epoch = 1;
-  /** Added to the monotonic clock, this gives the time without unaccepted wall clock jumps. */
+  /** This clock's time minus monotonic time. A wall clock jump changes it only once trusted. */
   #offsetMs = -Infinity;
-  /** Wall time minus monotonic time, and the monotonic time since which that has held. */
+  /** The wall clock's offset from the monotonic clock, and when (monotonic) it last jumped. */
   #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
   /** True from startup until the wall clock jumps or first matches the time in the root log. */
   #isStarting = true;
@@ -41,7 +41,7 @@ export class SteadyClock {
     this.#options = options;
   }
 
-  /** Returns the time with and without wall clock jumps. Call every few seconds to miss none. */
+  /** Returns the wall time, and a time that ignores its jumps. Must be called every few seconds. */
   read(): ClockReading {
     const { clock, rootTime } = this.#options;
     const [wallMs, readMs, root] = [Math.floor(clock.wallMs()), clock.monotonicMs(), rootTime()];
@@ -50,14 +50,14 @@ export class SteadyClock {
       this.#isStarting = this.#held === null;
       this.#held = { offsetMs: wallOffsetMs, sinceMs: readMs };
     }
-    // An empty root replica has no log time against which to detect a jump, so use the wall clock.
+    // The root Raft log has no timestamp yet to check the wall clock against, so trust the clock.
     if (root.steadyMs === 0)
       return { wallMs, steadyMs: wallMs, epoch: this.#epoch, isStarting: true };
     if (root.epoch > this.#epoch) [this.#epoch, this.#offsetMs] = [root.epoch, -Infinity];
     if (Math.max(1, root.epoch) === this.#epoch)
       this.#offsetMs = Math.max(this.#offsetMs, root.steadyMs - readMs);
     if (this.#isStarting && Math.abs(wallOffsetMs - this.#offsetMs) <= CLOCK_TOLERANCE_MS) {
-      // Catch up with wall time after a short downtime, or several would add up to a clock jump.
+      // Catch up with wall time, or the lag from many short downtimes would look like a clock jump.
       this.#offsetMs = Math.max(this.#offsetMs, wallOffsetMs);
       this.#isStarting = false;
     }
@@ -69,7 +69,7 @@ export class SteadyClock {
     };
   }
 
-  /** Returns the wall clock jump that has not been accepted as correct yet, or null. */
+  /** Returns the wall clock's jump, or null if there is none or `accept` has confirmed it. */
   jump(): ClockJump | null {
     const reading = this.read();
     const offsetMs = jumpMsOf(reading);
@@ -78,10 +78,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /**
-   * True if the wall clock has differed from the steady clock for `holdMs`, and should be accepted.
-   * Even small differences qualify, so that they do not accumulate.
-   */
+  /** True if the wall clock differs from this clock, but has been stable long enough to trust. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;
@@ -89,11 +86,11 @@ export class SteadyClock {
   }
 
   /**
-   * Accepts a wall clock jump: sets the steady clock to the wall clock, in a new clock epoch. Call
-   * it only on the root leader, whose next log entry replicates the change.
+   * Accepts a wall clock jump as correct, and sets this clock to the new time. Call it only on the
+   * leader of the root Raft group, whose next log entry replicates the change.
    *
-   * @param expectedMs the time to accept, since a just-corrected clock may not be visible yet
-   * @throws StoreError PRECONDITION_FAILED if the wall clock differs from that, or is implausible
+   * @param expectedMs the time that the caller means to accept
+   * @throws StoreError PRECONDITION_FAILED if the wall clock differs from that, or is before 2020
    */
   accept(expectedMs: number): void {
     const { wallMs } = this.read();

@@ -33,15 +33,15 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Restricts deletes without `versionId`, because their delete markers count against quota. */
+  /** Which keys may be deleted without `versionId`, given the quota left for delete markers. */
   readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
 }
 
 /**
- * Deletes one version, or a key, which adds a delete marker in a versioned bucket (V-5 to V-8). The
- * caller has checked the permissions, including the one to bypass a retention.
+ * Deletes a version or, given no version id, the object; a versioned bucket then gets a delete
+ * marker (V-5 to V-8). The caller has checked all permissions, also s3:BypassGovernanceRetention.
  *
  * @throws S3Error PreconditionFailed; AccessDenied, also when a condition compares with a version
  *   that the caller may not read; QuotaExceeded.
@@ -55,10 +55,10 @@ export async function deleteVersion(
   const { versionId, conditions, replica, deletable = 'any' } = target;
   const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
   if (versionId !== null || deletable === 'any') return commit(target);
-  // Over quota, a delete marker is allowed only if it hides an object. Reject replicated markers,
-  // because they may sort below the current version and hide nothing.
+  // Over quota, a delete marker is allowed only if it hides an object. A replicated marker cannot
+  // guarantee that, because it may be older than the current version.
   if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
-  // A conditional delete is allowed over quota: it adds a marker only if the key has an object.
+  // These conditions hold only if an object exists, so the delete marker is sure to hide one.
   if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);
   const deleted = await commit({ ...target, conditions: { ...conditions, ifMatch: ['*'] } });
   if (deleted.isDeleteMarker || location.bucket.versioning === 'unversioned') return deleted;
@@ -102,10 +102,7 @@ async function commitDeletion(
   );
 }
 
-/**
- * True when we must read the version to check its time or size. The commit then compares the ETag,
- * so that a concurrent write is noticed.
- */
+/** True if a delete is conditional on modification time or size, so it must read the version. */
 function needsVersion({ lastModifiedMs, sizeBytes }: DeleteConditions): boolean {
   return lastModifiedMs !== null || sizeBytes !== null;
 }

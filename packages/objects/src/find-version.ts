@@ -19,10 +19,7 @@ export interface VersionQuery {
   readonly versionId: string | null;
   /** Loads the location of the bytes too. It is a separate record, so the query costs more. */
   readonly withBody?: boolean;
-  /**
-   * Set for requests about tags or annotations. A delete marker has none, so the request is refused
-   * as if it had named the marker by its version id.
-   */
+  /** True for tag and annotation requests: a current delete marker then gives 405, not 404. */
   readonly describes?: boolean;
 }
 
@@ -35,8 +32,8 @@ const ATTEMPTS_MAX = 5;
 /**
  * Finds a version. Returns null when there is none. The result may be a delete marker.
  *
- * @throws S3Error AccessDenied when access was decided on another version and is not allowed for
- *   this one; NoSuchVersion when the version of an earlier time is gone.
+ * @throws S3Error AccessDenied if the caller may not access the version that was found;
+ *   NoSuchVersion if a point-in-time read needs a version that is no longer kept.
  */
 export async function findVersion(
   location: ObjectLocation,
@@ -87,12 +84,11 @@ async function readThrough(
 ): Promise<FoundVersion | null> {
   const here = await lookUpHere();
   if (here !== null && here.head.isImported !== true) return here;
-  // If the import source has nothing newer, look here again: a client may have just written the
-  // key.
+  // If the import source has nothing newer, look locally again to catch a concurrent write.
   return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 
-/** Creates an access decision that looks up the version lazily, only if a rule needs it. */
+/** Prepares to authorize access to a version, which is fetched only if a policy or ACL needs it. */
 export function decisionOn(
   locate: () => ObjectLocation,
   { versionId, signal }: Pick<VersionQuery & Caller, 'versionId' | 'signal'>,
@@ -139,11 +135,12 @@ export async function requireVersion(
 }
 
 /**
- * Runs a write that replaces, changes or deletes a version. `write` must attach the given condition
- * to its command, so that only the authorized version is affected. After a concurrent change, the
- * write is re-authorized and retried.
+ * Runs a write that replaces, changes or deletes a version. `write` must put `condition` into its
+ * metadata command, which then fails if the version has changed since the request was authorized.
+ * The write is then re-authorized and retried.
  *
- * `needs` says what must first be fetched during an import: the named version, or all of the key's.
+ * While the bucket is being imported from another store, `needs` says what to fetch from there
+ * first: the named version, or all versions of the key.
  *
  * @throws S3Error as `findVersion`; StoreError VERSION_CHANGED.
  */

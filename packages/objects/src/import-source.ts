@@ -17,7 +17,7 @@ export interface SourceVersion {
 /** The store that buckets are imported from. Any call may throw S3Error ServiceUnavailable. */
 export interface ImportSource {
   /**
-   * Returns the source's version if it supersedes the local version `here`, or else null.
+   * Returns the old store's version of a key if it supersedes the local one (`here`), or else null.
    *
    * @param versionId null for the current version
    */
@@ -27,8 +27,8 @@ export interface ImportSource {
     signal: AbortSignal,
   ): Promise<SourceVersion | null>;
   /**
-   * Lists the old store's objects, except keys that clients have written in this cluster. It reads
-   * on until it has more than `limit`, or the listing ends.
+   * Lists the objects in the store being imported, except keys that clients have written in this
+   * cluster. Reads pages until it has more than `query.limit` entries, or the listing ends.
    */
   list(
     bucket: BucketRecord,
@@ -38,7 +38,7 @@ export interface ImportSource {
   /** Imports all versions of a key now, so that a write can refer to them. */
   fetch(at: BucketKey): Promise<void>;
   /**
-   * Imports a key now, if the source has a `null` version newer than our local version `here`.
+   * Imports a key now, if the old store's version with id `null` is newer than ours (`here`).
    *
    * @param waitMs how long to wait for the copy before throwing S3Error SlowDown
    */

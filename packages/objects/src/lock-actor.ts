@@ -5,15 +5,12 @@ import { objectLockOf, trackingOf } from '@azimuth/s3-protocol';
 import type { ObjectContext } from './object-context';
 
 /**
- * Object Lock audit entries that an account may add per day, for each version that its quota
- * allows. Backup tools extend every retention about daily.
+ * An account may add this many Object Lock audit entries a day per version of its quota. That
+ * leaves room for backup tools, which add about one by extending each retention daily.
  */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
-/**
- * An account may add one Object Lock audit entry a day per this many bytes of its size quota. Most
- * entries are smaller.
- */
+/** An account may add one Object Lock audit entry a day per this many bytes of its size quota. */
 const TRAIL_ENTRY_BYTES = 1_024;
 const AUTHOR_LENGTH_MAX = 200;
 
@@ -43,7 +40,7 @@ export function trackingFor(
   { view }: Pick<ObjectContext, 'view'>,
 ): ReturnType<typeof trackingOf> {
   const author = accessKeyId ?? service ?? (kind === 'anonymous' ? kind : arn);
-  // Use the latest bucket record: a recovery window may have been set during a long upload.
+  // Use the latest bucket record: `windowDays` may have changed during a long upload.
   const known = view.knownBucket(bucket.name);
   const windowDays = (known?.bucketId === bucket.bucketId ? known : bucket).windowDays;
   return trackingOf(

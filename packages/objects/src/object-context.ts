@@ -27,19 +27,19 @@ export interface ObjectContext {
   readonly importSource?: ImportSource;
 }
 
-/** The requester of a read or write whose main action is already authorized. */
+/** The requester of a read or write. The S3 operation itself is already authorized. */
 export interface Caller {
   readonly principal: Principal;
   /** Authorizes dependent actions, such as the use of a KMS key. */
   readonly access: RequestAccess;
-  /** The object's authorization. It may depend on tags or ACL, so each lookup must recheck it. */
+  /** Rechecks access against each object version that is loaded, as tags and ACLs may differ. */
   readonly decision: VersionDecision;
   readonly signal: AbortSignal;
   /** Receives the written size for the access log, even if the commit is rejected. */
   readonly notes?: { sizeBytes?: number };
 }
 
-/** Adds the process-wide quota state, and the rate limiter for costly metadata changes. */
+/** Builds an `ObjectContext` from `parts`, creating its quota trackers and rate limiter. */
 export function objectContextOf(
   parts: Omit<
     ObjectContext,

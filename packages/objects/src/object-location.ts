@@ -5,7 +5,7 @@ import type { BucketRecord, PointInTime, VersionHead } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
 
-/** An object's bucket and key, and the index slot and index group that hold its versions. */
+/** An object's bucket and key, and the hash partition and Raft group that hold its metadata. */
 export interface ObjectLocation {
   readonly bucket: BucketRecord;
   readonly key: string;
@@ -17,7 +17,7 @@ export interface ObjectLocation {
   readonly asOf?: PointInTime;
 }
 
-/** Maps a key to its index slot and index group, without I/O. */
+/** Computes which Raft group holds a key's metadata, without I/O. */
 export function locateObject(
   bucket: BucketRecord,
   key: string,

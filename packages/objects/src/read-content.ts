@@ -12,9 +12,8 @@ import { openVersionKey } from './version-key';
 const NOTE_TIMEOUT_MS = 1_000;
 
 /**
- * Returns a plaintext range reader for a version or part that was looked up with its body. Reads
- * reject as `DataPath.read`, or with InvalidObjectState for data whose loss was accepted.
- *
+ * Returns a reader for plaintext ranges of a version or part, whose `body` must be loaded. Reads
+ * fail like `DataPath.read`, or with InvalidObjectState if an operator declared the data lost.
  * @throws as `openVersionKey`
  */
 export async function openContent(
@@ -37,7 +36,7 @@ export async function openContent(
           });
 }
 
-/** Replaces the 503 for a blob whose loss an operator has accepted: no retry would succeed. */
+/** Turns a retryable read error into InvalidObjectState if an operator declared the blob lost. */
 async function explainLoss(error: unknown, { metadata, view }: ObjectContext): Promise<unknown> {
   const blobId = hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT') ? error.detail['blobId'] : null;
   if (typeof blobId !== 'string') return error;

@@ -6,15 +6,15 @@ import { toS3Error } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 
-/** How long a write waits for a stale cluster view before it fails. Equals `STUCK_READ_MS`. */
+/** How long a write's rejection is delayed so that the cluster view is fresh for the retry. */
 const REFUSAL_WAIT_MS = 1_000;
 /** Poll interval for the cluster view's age. A refresh without changes emits no event. */
 const REFUSAL_POLL_MS = 100;
 
 /**
  * Checks that this gateway may accept an object or upload write; call it before reading the body.
- * The cluster view must be fresh, and a passive region accepts only replicas. Bucket configuration
- * is still allowed in a passive region, because it is not replicated.
+ * Its cached cluster state must be fresh, and a standby region accepts only replication writes. Do
+ * not call it for bucket configuration, which is not replicated and so must be set in each region.
  *
  * @throws S3Error ServiceUnavailable; StoreError REGION_PASSIVE
  */

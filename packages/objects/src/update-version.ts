@@ -18,7 +18,7 @@ export type VersionChange = Pick<
 export interface VersionUpdate {
   /** The version that the caller names; null for the current one. */
   readonly versionId: string | null;
-  /** Builds the change. Gets null at first, and the newly found version on each retry. */
+  /** Builds the change. `found` is null on the first attempt; only retries look up the version. */
   readonly changeOf: (found: VersionHead | null) => VersionChange;
 }
 
@@ -84,8 +84,8 @@ async function requireQuota(
 }
 
 /**
- * Applies replicated tags, ACL and lock to a version. The last writer in any region wins (V-23).
- * Without a change, it only tells the source region whether the version exists or must be sent.
+ * Applies replicated tags, ACL and lock to a version. The last writer in any region wins (V-23). If
+ * `changed` is absent, it only checks that the version exists here.
  *
  * @throws S3Error NoSuchVersion, QuotaExceeded
  */

@@ -23,7 +23,7 @@ export type WantedEncryption =
 /** How a new version or upload gets its data key. */
 export interface KeyChoice {
   readonly encryption?: WantedEncryption | undefined;
-  /** For a replica: the key that encrypted the source's ETag, so that both ETags match (E-5). */
+  /** Encrypts the ETag. A replica passes its original's key, so that both ETags match (E-5). */
   readonly etagKey?: Buffer | null | undefined;
   /** The wrapped key of an SSE-C replica received as ciphertext. Only a client can unwrap it. */
   readonly received?: VersionEncryption | undefined;
@@ -63,7 +63,7 @@ async function wrappingOf(
   requireSigned(caller);
   const { keyId } = wanted.mode === undefined ? byDefault : wanted;
   const usesBucketKey = mode === 'SSE-KMS' && (wanted.usesBucketKey ?? byDefault.usesBucketKey);
-  // As in AWS, an alias resolves in the caller's account, even in another owner's bucket default.
+  // As in AWS, a KMS key alias resolves in the caller's account, not the bucket owner's.
   const kmsKey = await context.keys.kms.keyring.resolve(caller.principal.accountId, keyId);
   const kmsContext = kmsContextOf(location, usesBucketKey, wanted.context);
   await requireKmsUse('GenerateDataKey', kmsKey, kmsContext, caller, context);

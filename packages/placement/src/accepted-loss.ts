@@ -30,8 +30,8 @@ export function isLossAccepted(map: ClusterMap, group: PlacementGroup): boolean 
 }
 
 /**
- * True for a one-zone group that protects no data any more, because it was emptied or its loss was
- * accepted. Its zone may never have disks for its slots again, so health reports leave it out.
+ * True for a one-zone placement group that was emptied, or whose loss an operator has accepted.
+ * Health reports omit it: it holds no data, and may stay degraded if its zone never returns.
  */
 export function isVacant(map: ClusterMap, group: PlacementGroup): boolean {
   const { interim, zone, state, backfill } = group;

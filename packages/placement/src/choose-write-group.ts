@@ -14,22 +14,23 @@ export function kindOfProfile(profile: Profile): GroupKind {
   return profile.k === 1 ? 'replica' : 'erasure';
 }
 
-/** The configured profile for a placement group kind. Even `erasure` may be set to k = 1. */
+/** Returns the configured k+m for a kind of placement group. */
 export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profile {
   return kind === 'erasure' ? settings.erasureProfile : settings.replicaProfile;
 }
 
 /**
- * True when a blob of this kind in `group` must later be rewritten with the configured profile. A
- * one-zone placement group may hold a blob of either kind, as its zone may fit only replicas.
+ * True if a blob written to `group` must be rewritten later: the group has fewer shards than
+ * configured, or is not of the wanted `kind` (erasure-coded or replicated). One-zone groups are
+ * exempt from the second test, as their zone may have too few nodes for erasure coding.
  */
 export function isReducedIn(group: PlacementGroup, kind: GroupKind): boolean {
   return group.isReduced || (group.zone === undefined && kindOfProfile(group.profile) !== kind);
 }
 
 /**
- * How writes behave when no full-profile placement group is fully writable. `reduced` continues
- * with the declared reduced profile. `strict` rejects writes until there is one.
+ * What writes do when an outage prevents the configured redundancy: `reduced` continues with less
+ * redundancy, and `strict` rejects them.
  */
 export type OutagePolicy = 'strict' | 'reduced';
 
@@ -53,15 +54,14 @@ export interface WriteGroupChoice {
 }
 
 /**
- * Chooses a placement group for a new blob; null when no write could satisfy `isZoneSafe` now.
+ * Chooses a placement group for a new blob; null when none can store it durably enough now.
  *
- * It prefers a full-profile group with every slot usable, then a reduced-profile one, then the
- * zone-safe group with the fewest unusable slots. A large body goes to a replica group only when no
- * erasure group can take it. Ties are broken at random, weighted by free disk space, so that
- * gateways spread their writes without coordination.
+ * It prefers a normal group with all disks usable, then one opened for an outage, then the one with
+ * the fewest unusable disks. A large blob is replicated only if no erasure-coded group can take it.
+ * Ties are broken at random, weighted by free space, so gateways need no coordination.
  *
- * With `oneZoneFrom`, groups in that zone come first, then groups in other zones, so that a zone
- * outage costs nothing. A multi-zone group, which is safer, is used only when no zone has a group.
+ * A write that allows single-zone storage prefers groups in the zone `oneZoneFrom`, then groups in
+ * another single zone, then multi-zone groups.
  */
 export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): PlacementGroup | null {
   const { kind, fullyWritableOnly = false, oneZoneFrom, excluded, random } = choice;
@@ -76,8 +76,8 @@ export function chooseWriteGroup(map: ClusterMap, choice: WriteGroupChoice): Pla
         isSuspect: () => false,
       }),
   );
-  // Fast path: draw from the cached best placement groups. A drawn group is still a best choice for
-  // this write, unless the write excludes it or suspects one of its disks.
+  // Fast path: draw from the cached top-ranked placement groups. That ranking ignores `excluded`
+  // and recent disk failures, so check those here.
   for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const group = draw(usual, random);
     if (group === null) return null;
@@ -95,7 +95,7 @@ function sampleOf(groups: readonly PlacementGroup[], random: Random): Iterable<P
 
 type GroupCriteria = Omit<WriteGroupChoice, 'random'>;
 
-/** The best-ranked placement groups. `ends` has their cumulative weights, or null if uniform. */
+/** The best placement groups for a write. `ends`: their cumulative weights, or null if equal. */
 interface Candidates {
   readonly groups: readonly PlacementGroup[];
   readonly ends: readonly number[] | null;
@@ -170,17 +170,14 @@ function draw({ groups, ends }: Candidates, random: Random): PlacementGroup | nu
 }
 
 /**
- * Rank penalties for multi-zone placement groups. An unusable disk costs more than a reduced
- * profile, because it causes repair. A draining disk costs least: it only adds data to move.
+ * Penalties in choosing a multi-zone placement group for a write; the lowest total wins. A draining
+ * disk costs least, as it only adds data to move. An unusable disk costs more, as it causes repair.
  */
 const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
 const OTHER_KIND_RANK = 1_000;
-/**
- * Rank penalty for storing a large body in a one-zone replica placement group instead of an
- * erasure-coded one. It is below the penalty for writing to another zone.
- */
+/** Penalty for replicating a large single-zone blob instead of erasure-coding it. */
 const COPIES_RANK = 2;
 const OTHER_ZONE_RANK = 4;
 const ONE_ZONE_SLOT_OUT_RANK = 8;
@@ -203,8 +200,7 @@ function writeRank(
   });
   const slotsOut = group.slots.length - usable.length;
   if (choice.fullyWritableOnly === true && (slotsOut > 0 || group.isReduced)) return null;
-  // A fully writable multi-zone placement group survives a zone loss by construction. The write
-  // itself still checks which shards were acknowledged.
+  // A multi-zone group with all disks usable always survives a zone loss, so skip that check.
   const isWritableAndSpread = slotsOut === 0 && group.zone === undefined;
   if (!isWritableAndSpread && !isZoneSafe(map, group, usable)) return null;
   const isLeaving = group.slots.some((diskId) => disks.leaving.has(diskId));
@@ -225,8 +221,8 @@ function rankOfLocation(group: PlacementGroup, choice: GroupCriteria, slotsOut: 
 }
 
 /**
- * True if a full-profile placement group of the kind is fully writable, which `strict` buckets
- * require. With the spread `one-zone`, one-zone groups count too.
+ * True if some placement group of `kind` has full redundancy and all its disks accept writes.
+ * Groups confined to one zone count only if `spread` is `one-zone`.
  */
 export function hasWritableGroup(
   map: ClusterMap,
@@ -251,15 +247,13 @@ function findsWritableGroup(map: ClusterMap, kind: GroupKind, spread: Spread): b
 }
 
 /**
- * The acknowledgement rule. The shards of `ackedSlots` are durable. After the loss of any one zone,
- * k of them must remain. Only zones with acknowledged shards matter, so a zone that is out does not
- * count.
+ * True if a write may be acknowledged once the shards in `ackedSlots` are durable: k of them must
+ * remain after the loss of any one zone.
  *
- * In a cluster with one zone, the rule applies to nodes instead. With the promise `zone+1`, one
- * more node may be lost as well. This is not required when the group cannot survive that even with
- * all its shards, for example a reduced group over few nodes. For a group in one zone, the rule
- * applies to its nodes, or to its disks when the zone has a single node. A cluster with a single
- * disk can only require its one copy.
+ * With the setting `survive: zone+1`, they must also survive the loss of one more node, unless the
+ * placement group could not do that even with all its shards. If the cluster or the group lies in
+ * one zone, the rule applies to nodes instead of zones, or to disks if the group's zone has a
+ * single node. With a single disk, its one copy is enough.
  */
 export function isZoneSafe(
   map: ClusterMap,

@@ -6,7 +6,7 @@ import { profileProblem, promisedNodes } from './zone-condition';
 
 const partsOfClass = new TopologyCache<Pick<ClusterMap, 'groups' | 'settings'>>();
 
-/** Returns the `storageClass` of the placement groups that take new blobs of this class. */
+/** Returns `storageClass` if it has its own placement groups; undefined if it uses shared ones. */
 export function groupClassOf(
   { settings }: ClusterMap,
   storageClass: string | undefined,
@@ -16,7 +16,10 @@ export function groupClassOf(
   return isPlaced ? storageClass : undefined;
 }
 
-/** The storage classes with their own placement groups, after `undefined` for the shared ones. */
+/**
+ * Lists the storage classes that have dedicated placement groups. The first item is always
+ * `undefined`, which stands for all other classes.
+ */
 export function groupClasses(map: ClusterMap): readonly (string | undefined)[] {
   const names = Object.keys(map.settings.classes ?? {}).map((name) => groupClassOf(map, name));
   return [...new Set([undefined, ...names])];

@@ -95,22 +95,22 @@ export interface PlacementGroup {
   readonly slots: readonly DiskId[];
   readonly state: GroupState;
   /**
-   * True for a narrower group, opened because no full-profile group was fully writable. Its blobs
-   * are restriped when nodes return.
+   * True for a group with fewer shards than the configured k + m, opened to take writes during an
+   * outage. Its blobs are rewritten to normal groups when the nodes return.
    */
   readonly isReduced: boolean;
   /** The shard slot being moved, if any. It switches disks once the target has its shards. */
   readonly backfill: { readonly slot: number; readonly targetDiskId: DiskId } | null;
-  /** Set if all slots are in one zone, whose loss destroys the blobs (class ONEZONE_IA). */
+  /** Set if all the group's disks are in this zone (ONEZONE_IA). Losing the zone loses the data. */
   readonly zone?: ZoneId;
   /**
-   * Set on a one-zone placement group that takes all blobs until the cluster has more zones.
-   * `emptied` means that a check has proved that no object references it any more.
+   * Marks a temporary placement group, created while the cluster had only one zone. It changes from
+   * `used` to `emptied` once a check has proved that no object references it any more.
    */
   readonly interim?: 'used' | 'emptied';
   /**
-   * Set when a profile change has moved all blobs out of this placement group. It only shows
-   * progress, and permits no deletion: an upload that began before may still commit.
+   * Set once all blobs were rewritten elsewhere with a new erasure profile. This does not make the
+   * group safe to delete: an upload in progress may still commit a blob to it.
    */
   readonly isConverted?: true;
   /** The group's disks whose loss an operator has accepted. See `isLossAccepted`. */
@@ -132,15 +132,15 @@ export interface ClusterSettings {
   readonly clusterId: string;
   readonly region: string;
   readonly zones: readonly ZoneId[];
-  /** Profile of bodies above `replicaBytesMax`. */
+  /** The erasure coding k and m of objects larger than `replicaBytesMax`. */
   readonly erasureProfile: Profile;
-  /** Profile of bodies above `inlineBytesMax`, up to `replicaBytesMax`. */
+  /** The k and m of replicated objects: those above `inlineBytesMax`, up to `replicaBytesMax`. */
   readonly replicaProfile: Profile;
   readonly inlineBytesMax: number;
   readonly replicaBytesMax: number;
   /** Bytes of one shard in a full stripe. */
   readonly blockBytes: number;
-  /** The number of index groups now. Each split adds one. */
+  /** The current number of Raft groups over which object metadata is partitioned. */
   readonly indexGroups: number;
   /** The number of index groups at bootstrap. Absent until the first split. */
   readonly foundedIndexGroups?: number;
@@ -169,26 +169,26 @@ export interface ClusterMap {
   readonly intents?: ReadonlyMap<string, Intent>;
   /** Whether the region is active or passive. Absent until the first change, meaning active. */
   readonly regionState?: RegionState;
-  /** Last measured disk usage. Absent, meaning all empty, until a disk is 1 % full. */
+  /** Last measured disk usage. Absent until some disk is 1 % full; all then count as empty. */
   readonly usage?: Usage | undefined;
-  /** The planner places slots on the disks of this pool. Only `mapOfClass` sets it. */
+  /** Restricts placement to this disk pool. Set only in a storage class's view (`mapOfClass`). */
   readonly pool?: string | undefined;
 }
 
 /** Disk usage as last measured. It is a placement hint, and never used for safety decisions. */
 export interface Usage {
-  /** Bytes per shard slot of each placement group, by `pgId`. Empty groups are absent. */
+  /** Bytes that a placement group stores on each of its disks, by `pgId`. Absent if empty. */
   readonly slotBytes: ReadonlyMap<number, number>;
   /** The used bytes of each disk, including shards that await deletion. */
   readonly diskBytes: ReadonlyMap<DiskId, number>;
 }
 
-/** Whether a region takes the writes of clients. A passive region takes only replicas. */
+/** A region's failover state. A passive region accepts replicated writes, but none from clients. */
 export interface RegionState {
   readonly mode: 'active' | 'passive';
   /** How often the region has switched between active and passive. */
   readonly epoch: number;
-  /** When the mode last changed; 0 if it never has. */
+  /** When the region last switched between active and passive; 0 if it never has. */
   readonly changedMs: number;
 }
 
@@ -211,7 +211,7 @@ export function isDiskWritable(map: ClusterMap, diskId: DiskId): boolean {
   return intentsOf(map, diskId).every(({ kind }) => kind !== 'maintenance' && kind !== 'retire');
 }
 
-/** Returns the key of an intent in `ClusterMap.intents`. */
+/** The key in `ClusterMap.intents` of an operator's request, such as to drain a disk. */
 export function intentKey(scope: IntentScope, name: string): string {
   return `${scope}/${name}`;
 }
@@ -242,7 +242,7 @@ export function zonesInService({ settings, intents }: ClusterMap): readonly Zone
   });
 }
 
-/** True while a cluster that can grow has only its first zone. */
+/** True if the cluster was bootstrapped with one zone, expecting more, and still has only one. */
 export function awaitsZones({ settings }: Pick<ClusterMap, 'settings'>): boolean {
   return settings.canGrow === true && settings.zones.length === 1;
 }

@@ -50,8 +50,8 @@ export type RiskReason =
   | { readonly kind: 'missing'; readonly slots: readonly number[] };
 
 /**
- * Returns which losses a placement group's blobs survive now or, with `missingSlots`, one blob
- * without those shards. Backfill targets do not count. `reasons` is empty for a healthy group.
+ * Returns which further failures a placement group can survive, not counting disks that are still
+ * being backfilled. To assess a single blob, pass the shards that it lacks as `missingSlots`.
  */
 export function groupDurability(
   map: ClusterMap,

@@ -22,7 +22,7 @@ import { isLostInZone, isToBeEmptied } from './plan-one-zone';
 import { reducedProfile } from './reduced-profile';
 import { profileProblem, promisedNodes } from './zone-condition';
 
-/** A change of an operator's intent. `kind` null puts the disk, node or zone back into service. */
+/** A request to take a disk, node or zone out of service or, if `kind` is null, to put it back. */
 export interface TopologyChange {
   readonly scope: IntentScope;
   readonly name: string;
@@ -35,7 +35,7 @@ export interface ForecastMove {
   readonly from: DiskId;
   readonly to: DiskId;
   readonly reason: string;
-  /** Estimated bytes of the slot. Null when unknown. */
+  /** Estimated bytes to move between the two disks. Null when unknown. */
   readonly sizeBytes: number | null;
 }
 
@@ -82,7 +82,6 @@ export function forecastTopology(
   };
 }
 
-/** Returns the map as it is after the change is committed. */
 function withIntent(map: ClusterMap, change: TopologyChange): ClusterMap {
   const intents = new Map(map.intents);
   const { scope, name, kind } = change;
@@ -121,9 +120,9 @@ type StuckSlots = readonly { readonly pgId: number; readonly slot: number }[];
 
 interface Run {
   readonly moves: readonly ForecastMove[];
-  /** Number of placement groups opened during the change. */
+  /** Number of placement groups that the topology change creates. */
   readonly opened: number;
-  /** One-zone placement groups that are evacuated, because their shard slots cannot move. */
+  /** Ids of the single-zone placement groups whose blobs must be copied to other groups. */
   readonly emptied: readonly number[];
   /** The cluster map after all planned shard slot moves have finished. */
   readonly after: ClusterMap;
@@ -170,7 +169,10 @@ function groupsToEmpty(map: ClusterMap): ReadonlySet<number> {
   return new Set(groups.map(({ pgId }) => pgId));
 }
 
-/** The bytes of a slot. Before they are measured, all slots of a disk count as equally large. */
+/**
+ * Returns a lookup of the bytes that a placement group stores on its disk number `slot`. Without
+ * measurements, it divides the disk's used bytes evenly among its placement groups.
+ */
 function slotBytesOf(
   map: ClusterMap,
   usedBytes: ReadonlyMap<DiskId, number>,
@@ -185,10 +187,7 @@ function slotBytesOf(
   };
 }
 
-/**
- * Counts the moving placement groups by the fault tolerance that they have during the moves. A slot
- * is read from its old disk until it has moved, so only unreachable slots are missing.
- */
+/** Counts the placement groups that are being moved, by their fault tolerance during the move. */
 function survivalMeanwhile(map: ClusterMap, moves: readonly ForecastMove[]) {
   const moving = [...new Set(moves.map(({ pgId }) => pgId))].flatMap(
     (pgId) => map.groups.get(pgId) ?? [],
@@ -208,7 +207,7 @@ function problemsOf(
   const problems: string[] = [];
   const zoneProblem = zoneIntentProblem(map, change);
   if (zoneProblem !== null) problems.push(zoneProblem);
-  // With `replace`, the data need not fit anywhere now, because a successor will take it.
+  // With `replace`, the data need not fit on the remaining disks: new hardware will take it.
   if (change.kind !== 'replace') problems.push(...stuckProblems(run.stuck), ...fullDisks(map, run));
   for (const kind of ['erasure', 'replica'] as const) {
     const [problem = null] = groupClasses(map).flatMap(
@@ -251,7 +250,7 @@ function fullDisks(
 
 /**
  * Returns why a topology change would stop erasure-coded or replicated (`kind`) writes, or null.
- * Writing with reduced redundancy is acceptable only during maintenance.
+ * Writes that could go on only with reduced redundancy count as stopped, except for maintenance.
  */
 function writeProblem(
   before: ClusterMap,
@@ -261,7 +260,7 @@ function writeProblem(
   const { replicaProfile } = before.settings;
   if (kindOfProfile(profileOfKind(before, kind)) !== kind) return null;
   if (change.kind === 'maintenance') {
-    // Replicas suffice: with too few disks for erasure coding, large bodies are replicated too.
+    // Check only replicated writes: with too few disks, erasure-coded writes fall back to those.
     if (reducedProfile(disksInService(after), replicaProfile, 'replica') !== null) return null;
     return `${kind} writes could not survive a zone loss with the remaining zones`;
   }

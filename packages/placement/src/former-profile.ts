@@ -7,12 +7,12 @@ import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, Usage } fr
 import { FILL_MAX } from './move-draft';
 import { disksInService } from './place-slots';
 
-/** Disk fill limit for re-encoding blobs. Above `FILL_MAX`, so uneven disks do not stall it. */
+/** Re-encoding blobs with a new k+m avoids disks that are fuller than this fraction. */
 const CONVERSION_FILL_MAX = 0.95;
 
 /**
- * True for a full-width erasure-coded placement group with an outdated profile. It is repaired, but
- * takes no new blobs. For a storage class's groups, pass that class's map.
+ * True if a placement group's k+m differs from the configured one, so it takes no new blobs. False
+ * for replicated, reduced-redundancy and one-zone groups. For a storage class, pass `mapOfClass`.
  */
 export function hasFormerProfile(
   { settings }: Pick<ClusterMap, 'settings'>,
@@ -40,15 +40,15 @@ export function unconvertedGroups(map: ClusterMap): readonly PlacementGroup[] {
 }
 
 /**
- * True if a disk is too full to receive converted shards. Old shards stay until garbage collection,
- * so the conversion could take the last free space from client writes.
+ * True if a disk is too full to take blobs re-encoded with a new erasure profile. Their old shards
+ * stay until garbage collection, so re-encoding could take the last free space from client writes.
  */
 export function isTooFullToConvert({ disks, usage }: ClusterMap, diskId: DiskId): boolean {
   const capacityBytes = disks.get(diskId)?.capacityBytes ?? Infinity;
   return (usage?.diskBytes.get(diskId) ?? 0) > CONVERSION_FILL_MAX * capacityBytes;
 }
 
-/** Returns why profile conversion must wait: every target group has a too-full disk. Else null. */
+/** Names a disk whose lack of space blocks re-encoding to a new erasure code; null if none does. */
 export function conversionObstacle(cluster: ClusterMap): string | null {
   const map = mapOfClass(cluster, undefined);
   let full: DiskEntry | undefined;
@@ -63,7 +63,7 @@ export function conversionObstacle(cluster: ClusterMap): string | null {
   return `the disk ${full.diskId} of ${full.nodeId} is over ${100 * CONVERSION_FILL_MAX} % full`;
 }
 
-/** Returns why the cluster cannot change to a profile for large bodies; null when it can. */
+/** Returns why the cluster cannot switch to `erasureProfile`; null when it can. */
 export function profileChangeProblem(map: ClusterMap, erasureProfile: Profile): string | null {
   if ([map.settings.erasureProfile, erasureProfile].some(({ k }) => k === 1))
     return 'only an erasure code can change, and only to another one; 1+m are plain copies';
@@ -98,7 +98,7 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
     capacityBytes,
     usedBytes,
     afterBytes,
-    /** Peak disk usage if no old shard is deleted during the conversion, as backups may require. */
+    /** Disk usage with both the old and the re-encoded shards, as backups may pin the old. */
     peakBytes: usedBytes + newBytes,
     /** The reasons to refuse the change; empty when it is allowed. */
     problems,

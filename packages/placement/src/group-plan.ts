@@ -3,13 +3,13 @@ import type { SlotMove } from './move-draft';
 import type { MoveOptions } from './plan-moves';
 
 export interface GroupPlanOptions extends MoveOptions {
-  /** Minimum active full-profile placement groups of each kind. Large clusters get more. */
+  /** Minimum number of replicated, and of erasure-coded, placement groups at full redundancy. */
   readonly groupsPerKind: number;
   /** Minimum number of placement groups to open when none is fully writable. */
   readonly groupsPerOutage: number;
-  /** Desired one-zone placement groups per kind and zone; 0 for none. Large zones get more. */
+  /** Minimum one-zone placement groups per zone and kind (replicated, erasure); 0 disables. */
   readonly oneZoneGroupsPerKind: number;
-  /** Single-zone storage classes. Their dedicated placement groups must include one-zone ones. */
+  /** The storage classes for which placement groups within a single zone are also planned. */
   readonly oneZoneClasses?: readonly string[];
   /** Sealed placement groups that were proven to be empty and unreferenced. */
   readonly drainedGroups: ReadonlySet<number>;
@@ -23,23 +23,23 @@ export const DEFAULT_GROUP_PLAN_OPTIONS = {
   nodeGraceMs: 15 * 60_000,
 } as const;
 
-/** Most placement groups of one kind that one plan opens. The next plan continues. */
+/** Batch limit for creating placement groups. Later planning rounds create the rest. */
 export const OPEN_PER_PLAN_MAX = 400;
 
-/** Most shard slots per disk. Enough to spread a rebuild, and balance disks to a few percent. */
+/** Cap on the target number of placement groups per disk. It balances disks to a few percent. */
 const SLOTS_PER_DISK_MAX = 54;
-/** Only clusters with more disks get extra placement groups, as each adds background work. */
+/** Up to this many disks, a cluster gets only the minimum number of placement groups. */
 const FEW_DISKS = 12;
 
-/** Returns the target number of large-body shard slots per disk in a cluster of `disks` disks. */
+/** Returns how many placement groups for large objects each of `disks` disks should belong to. */
 export function slotsPerDisk(disks: number): number {
   return Math.max(0, Math.min(SLOTS_PER_DISK_MAX, disks - FEW_DISKS));
 }
 
-/** Shard slots for small bodies, relative to those for large ones, which hold most bytes. */
+/** A disk's placement groups for small objects, as a fraction of those for large objects. */
 const SMALL_SLOTS_SHARE = 1 / 6;
 
-/** Returns the number of placement groups that gives each disk its target number of slots. */
+/** Returns how many placement groups are needed to reach the target number of groups per disk. */
 export function groupsToSpread(disks: number, { k, m }: Profile, isSmall: boolean): number {
   const slots = Math.floor(slotsPerDisk(disks) * (isSmall ? SMALL_SLOTS_SHARE : 1));
   return Math.floor((disks * slots) / (k + m));
@@ -59,7 +59,7 @@ export interface GroupPlan {
   readonly remove: readonly { readonly pgId: number; readonly reason: string }[];
 }
 
-/** The placement groups to open and to seal, collected while a plan is built. */
+/** The placement groups to create and to close for writes, collected while a plan is built. */
 export interface GroupDraft {
   readonly open: GroupPlan['open'][number][];
   readonly seal: GroupPlan['seal'][number][];

@@ -1,6 +1,6 @@
 /**
- * Maps index slots to index groups. Groups split by linear hashing (Litwin, VLDB 1980), so their
- * count alone determines a slot's owner. See docs/decisions/0038-groups-that-split.md.
+ * Object keys hash to this many index slots, which linear hashing (Litwin, VLDB 1980) assigns to
+ * the Raft groups of the object index. See docs/decisions/0038-groups-that-split.md.
  */
 export const INDEX_SLOT_COUNT = 256;
 /** Maximum number of index groups. Each page of a listing costs one call to every group. */
@@ -10,17 +10,14 @@ export function indexGroupNames(indexGroups: number): string[] {
   return Array.from({ length: indexGroups }, (_, number) => `index-${number}`);
 }
 
-/** Returns the index group that owns an index slot: `index-0` … `index-(G-1)`. */
+/** Names the index group, such as `index-0`, that owns the keys which hash to `slot`. */
 export function indexGroupOfSlot(slot: number, indexGroups: number): string {
   const half = highestBit(indexGroups);
   const number = slot % (2 * half);
   return `index-${number < indexGroups ? number : number - half}`;
 }
 
-/**
- * Returns the index group that a split divides, and the new one that takes half its index slots.
- * `split` is the total number of index groups after that split, so at least 2.
- */
+/** Names the index group that splits, and the new one, when the group count grows to `split`. */
 export function groupsOfSplit(split: number): { readonly parent: string; readonly child: string } {
   const child = split - 1;
   return { parent: `index-${child - highestBit(child)}`, child: `index-${child}` };

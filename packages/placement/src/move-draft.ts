@@ -9,12 +9,12 @@ export const FILL_MAX = 0.9;
 /** A cluster may run `backfillsMax` concurrent backfills for every this many disks. */
 const DISKS_PER_BUDGET = 16;
 /**
- * Bytes that the planner assumes even for an empty shard slot, as a fraction of the smallest disk.
- * They stand for future writes, so that empty slots are spread evenly too.
+ * The size that the planner assumes for an empty placement group on each of its disks, as a
+ * fraction of the smallest disk. It stands for future writes, so empty groups are spread too.
  */
 const EMPTY_SLOT_SHARE = 1 / 5_000;
 
-/** A planned move of a shard slot to another disk. `reason` explains both source and target. */
+/** A planned move of one shard position (`slot`) of a placement group to another disk. */
 export interface SlotMove {
   readonly pgId: number;
   readonly slot: number;
@@ -84,7 +84,7 @@ export class MoveDraft {
     }
   }
 
-  /** The weight of each shard slot of a placement group, in bytes. It is never 0. */
+  /** Estimated bytes that a placement group takes on each of its disks, padded to never be 0. */
   slotBytes({ pgId }: PlacementGroup): number {
     return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
   }
@@ -99,7 +99,7 @@ export class MoveDraft {
     if (kind === 'voluntary') addTo(voluntary.onDisk, from);
   }
 
-  /** True while no shard slot is moving or planned to move. */
+  /** True while no backfill is running or planned. */
   get isAtRest(): boolean {
     return this.#running.voluntary.count === 0;
   }
@@ -122,7 +122,7 @@ export class MoveDraft {
     return this.#moving.has(pgId);
   }
 
-  /** Moves a slot to the best disk. False when there is none, or when the move must wait. */
+  /** Plans to move shard `slot` of `group`. False if no disk fits or too many moves are active. */
   move(kind: MoveKind, group: PlacementGroup, slot: number, rules: TargetRules): boolean {
     const from = group.slots[slot] ?? '';
     if (this.isMoving(group) || !this.hasCapacity(kind)) return false;
@@ -147,9 +147,10 @@ export class MoveDraft {
   }
 
   /**
-   * Returns the best disk for a shard slot. In order of preference: the group keeps its promised
-   * fault tolerance, same zone, fewest other slots of the group on the node, enough free space, no
-   * other move, emptiest. Null when every disk would violate the zone condition or `floor`.
+   * Returns the best disk to move a placement group's shard `slot` to. In order of preference:
+   * keeps the promised fault tolerance, same zone, fewest of the group's shards on the node, enough
+   * space, no other move, emptiest. Null if no disk lets the group survive losing a zone plus
+   * `floor` nodes.
    */
   #chooseTarget(
     kind: MoveKind,
@@ -208,8 +209,8 @@ export class MoveDraft {
 }
 
 /**
- * The node losses, on top of a zone loss, that a placement group must survive after a non-urgent
- * slot move: as many as now, but no more than the cluster is configured to survive.
+ * How many node losses, on top of a zone loss, a placement group must still survive after a
+ * non-urgent move of shards to another disk: as many as now, capped at the configured number.
  */
 export function keptNodes(map: ClusterMap, group: PlacementGroup): number {
   const promised = promisedNodesOf(map, group);

@@ -4,13 +4,13 @@ import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
-/** Equally loaded disks are picked at random only in failure domains with more disks than this. */
+/** A failure domain with up to this many disks breaks load ties in fixed order, not at random. */
 const UNMIXED_DISKS_MAX = 4;
 
-/** Each disk's shard slots per byte of capacity. Less loaded disks are preferred. */
+/** Each disk's placement groups per byte of capacity. Less loaded disks are preferred. */
 export type DiskLoad = Map<DiskId, number>;
 
-/** Converts per-disk shard slot counts to loads, which the next placement group should balance. */
+/** Divides each disk's number of placement groups by its capacity. */
 export function loadOfDisks(map: ClusterMap, slotsOfDisk: ReadonlyMap<DiskId, number>): DiskLoad {
   const load: DiskLoad = new Map();
   for (const [diskId, slots] of slotsOfDisk) addLoad(load, map, diskId, slots);
@@ -26,15 +26,12 @@ export interface SlotRules {
   readonly profile: Profile;
   /** Limit of slots in one failure domain (zone); at most m. */
   readonly perDomainMax: number;
-  /**
-   * Rotates the order of the slots, so that all disks get data and parity roles in turn. It also
-   * seeds the choice among equal disks.
-   */
+  /** Rotates the disk order, to spread data and parity shards. Also breaks ties between disks. */
   readonly rotation: number;
   readonly domains: DisksByDomain;
 }
 
-/** The most shard slots per failure domain that spreads a placement group evenly over zones. */
+/** Most shards of a blob per failure domain: an even share per zone, or m if there is one zone. */
 export function slotsPerDomain(map: ClusterMap, { k, m }: Profile): number {
   const zoneCount = Math.max(1, zonesInService(map).length);
   return map.settings.zones.length > 1 ? Math.ceil((k + m) / zoneCount) : m;
@@ -81,7 +78,7 @@ export function placeSlots(rules: SlotRules, load: DiskLoad): readonly DiskId[] 
 
 /**
  * Picks a disk that is not in `taken`, preferring nodes with the fewest taken disks, then the
- * lowest load. Loads within half a shard slot are a tie, since disk capacities vary slightly.
+ * lowest load. Nearly equal loads are a tie, so that slight capacity differences do not decide.
  */
 function leastLoaded(
   disks: readonly DiskEntry[],
@@ -119,7 +116,7 @@ export function disksInsideZone(
   return disksByDomain(map, (disk) => disk.zone === zone && isWanted(disk), zone);
 }
 
-/** All writable disks, including those that are leaving. */
+/** All writable disks, including those that an operator is taking out of service. */
 export function writableDisks(map: ClusterMap): DisksByDomain {
   return disksByDomain(map, ({ diskId }) => isDiskWritable(map, diskId));
 }

@@ -14,7 +14,7 @@ interface HeldSlot {
   readonly bytes: number;
 }
 
-/** One disk's shard slots and bytes among the placement groups of one kind and zone. */
+/** What one disk stores of the placement groups that are being rebalanced. */
 interface Share {
   readonly disk: DiskEntry;
   readonly slots: HeldSlot[];
@@ -24,7 +24,7 @@ interface Share {
 /**
  * Rebalances (M4): moves shard slots from the fullest disks to the emptiest. Fullness counts the
  * bytes of assigned slots, not used bytes, because moved shards stay on their old disk for a while.
- * Placement groups are balanced per kind and zone, since groups that share both grow equally fast.
+ * Replicated, erasure-coded and one-zone groups grow at different rates, so are balanced apart.
  *
  * After a move, the target is still emptier than the source was, so planning terminates.
  */
@@ -74,7 +74,7 @@ function fillOf({ bytes, disk }: Share, addedBytes = 0): number {
   return (bytes + addedBytes) / Math.max(1, disk.capacityBytes);
 }
 
-/** Moves the largest slot of the source that an emptier disk can take. False when there is none. */
+/** Plans to move one placement group's shards from `source` to an emptier disk, if possible. */
 function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, Share[]>): boolean {
   // Skip slots under half the average size: moving them would hardly relieve the disk.
   const bytesMin = source.bytes / source.slots.length / 2;
@@ -90,7 +90,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
       source.slots.splice(source.slots.indexOf(held), 1);
       source.bytes -= held.bytes;
       target.bytes += held.bytes;
-      // Drop the target until the next round, so that the emptiest disks are used round-robin.
+      // Each target disk gets one move per round, which spreads the moves over the emptiest disks.
       inZone.splice(inZone.indexOf(target), 1);
       return true;
     }
@@ -98,7 +98,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
   return false;
 }
 
-/** Moves a slot to the first suitable of `targets`: one zone's disks, emptiest first. */
+/** Plans to move a placement group's shards off `source`. Returns the target disk, or null. */
 function moveToOneOf(
   draft: MoveDraft,
   source: Share,
@@ -108,13 +108,13 @@ function moveToOneOf(
   const { map, largestBytes } = draft;
   const { disk: from } = source;
   const fill = fillOf(source);
-  // The target must end up emptier than the source was, by half a slot of the larger disk.
-  // Otherwise disks of almost equal size would exchange slots without benefit.
+  // The target's fill ratio must end up below the source's current one, by a margin. Otherwise
+  // disks of almost equal size would swap data without benefit.
   const fillMax = (largerBytes: number): number =>
     fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
   for (const target of targets) {
     const { disk: to } = target;
-    // Targets are sorted emptiest first. If this one is too full at any capacity, so are the rest.
+    // Stop if even the largest disk would get too full at this fill ratio: later ones are fuller.
     if (fillOf(target) + bytes / largestBytes > fillMax(largestBytes)) return null;
     const isOtherZone = to.zone !== from.zone;
     if (isOtherZone && slotsInZone(map, group, to.zone) >= slotsInZone(map, group, from.zone))

@@ -21,19 +21,16 @@ import { hasSlotToMove, planMoves } from './plan-moves';
 import { isToBeEmptied, planOneZone } from './plan-one-zone';
 import { reducedProfile } from './reduced-profile';
 
-/** Maximum number of placement groups. It stops a faulty planner from filling the root log. */
+/** Maximum number of placement groups, so that a planner bug cannot create them endlessly. */
 export const GROUPS_MAX = 65_536;
-/** Limit for placement groups opened only to spread data. The rest is reserved for outages. */
+/** Cap on placement groups opened to spread data. The other half is kept for use in outages. */
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
 /** Most placement groups that one plan opens, and most that it seals. Later plans do the rest. */
 const CHANGES_PER_PLAN_MAX = 1_000;
-/** Shard slots per disk for the placement groups opened in an outage: enough to use every disk. */
+/** Of the placement groups created during an outage, how many each disk should belong to. */
 const OUTAGE_SLOTS_PER_DISK = 2;
 
-/**
- * Plans the changes to placement groups. Pure: equal maps and options give equal plans. After a
- * few plans are carried out, the next one is empty.
- */
+/** Plans the next changes to placement groups. Pure. Converges after a few applied plans. */
 export function planGroups(map: ClusterMap, options: GroupPlanOptions): GroupPlan {
   const plans = groupClasses(map).map((name) => planClass(map, name, options));
   const openMax = Math.max(0, Math.min(CHANGES_PER_PLAN_MAX, GROUPS_MAX - map.groups.size));
@@ -66,7 +63,7 @@ function planClass(
   return { ...plan, open, seal: [...plan.seal, ...seal] };
 }
 
-/** Seals placement groups with an outdated profile, and reopens them if it is restored. */
+/** Seals placement groups whose k+m is no longer configured; unseals those whose k+m is again. */
 function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
   const seal: GroupDraft['seal'] = [];
   for (const group of map.groups.values()) {
@@ -84,7 +81,7 @@ function planProfile(map: ClusterMap, owner: string): GroupPlan['seal'] {
 function planFamily(map: ClusterMap, options: GroupPlanOptions, hasCapacity: boolean): GroupPlan {
   const { moves: backfill, isAtRest } = planMoves(map, options);
   // Finish rebalancing before opening more placement groups. Otherwise an added disk would be
-  // overloaded: it would get the new groups' shard slots as well as its share of the existing ones.
+  // overloaded: it would join the new groups and also take over its share of the existing ones.
   const maySpread = hasCapacity && isAtRest && (options.isSettled || map.usage === undefined);
   const { open, seal }: GroupDraft = { open: [], seal: [] };
   for (const kind of ['erasure', 'replica'] as const) {
@@ -92,7 +89,7 @@ function planFamily(map: ClusterMap, options: GroupPlanOptions, hasCapacity: boo
   }
   const oneZone = planOneZone(map, options);
   open.push(...oneZone.open);
-  // Do not seal a one-zone group while a slot move may still make its evacuation unnecessary.
+  // Sealing a one-zone group copies all its blobs out. Hold off if a backfill may fix it instead.
   const moving = new Set(backfill.map(({ pgId }) => pgId));
   seal.push(...oneZone.seal.filter(({ pgId }) => !moving.has(pgId)));
   return {
@@ -111,7 +108,7 @@ export function isRemovable(map: ClusterMap, group: PlacementGroup): boolean {
   return isRetired || isToBeEmptied(group) || isSuperseded(map, group);
 }
 
-/** Applies a plan to the map as the root state machine does, which starts its moves. Pure. */
+/** Returns the cluster map as it would be after the plan is committed. Pure. */
 export function applyPlan(map: ClusterMap, plan: GroupPlan): ClusterMap {
   const groups = new Map(map.groups);
   const change = (pgId: number, changed: Partial<PlacementGroup>): void => {
@@ -134,8 +131,8 @@ export function applyPlan(map: ClusterMap, plan: GroupPlan): ClusterMap {
 }
 
 /**
- * A placement group's state after its backfill. A full-profile group becomes active again. A
- * reduced one may have been retired, so it stays sealed until a plan needs it in an outage.
+ * A placement group's state after its backfill. One with reduced redundancy is meant only for
+ * outages, so it stays sealed (closed for writes) until the planner needs it again.
  */
 export function stateAfterBackfill({ isReduced }: PlacementGroup): GroupState {
   return isReduced ? 'sealed' : 'active';
@@ -164,7 +161,7 @@ function planKind(
   draft: GroupDraft,
 ): void {
   const profile = profileOfKind(map, kind);
-  // If even the erasure profile has k = 1, the replica placement groups hold every blob.
+  // An erasure profile with k = 1 is plain replication, so it needs no groups of its own.
   if (kindOfProfile(profile) !== kind || awaitsZones(map)) return;
   const groups = [...map.groups.values()].filter(
     (group) => group.zone === undefined && kindOfProfile(group.profile) === kind,
@@ -174,7 +171,7 @@ function planKind(
     (group) => group.state === 'active' && isGroupWritable(map, group),
   );
 
-  // Count placement groups in backfill too: they will reopen, and so need no replacement.
+  // Count the groups that are read-only just for a backfill too: they need no replacement.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
   const domains = disksInService(map);
   const isSmall = kindOfProfile(map.settings.erasureProfile) !== kind;
@@ -211,8 +208,8 @@ function countDisks(domains: DisksByDomain): number {
 }
 
 /**
- * Opens `count` placement groups of the full profile, spread evenly over all zones. Opens more
- * while this brings newly added disks into use.
+ * Plans `count` new placement groups with `profile`, spread evenly over all zones, and more as long
+ * as they use underused disks. Returns how many it planned.
  */
 function openNormal(
   map: ClusterMap,
@@ -237,7 +234,7 @@ function openNormal(
     if (!isWanted) {
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
-      // Open no extra groups while shard slots are due to move: they may fill the underused disks.
+      // Before opening groups just to fill underused disks, wait for rebalancing to fill them.
       waitsForMoves ??= hasSlotToMove(map, normal);
       if (waitsForMoves) return opened;
     }
@@ -254,11 +251,12 @@ function openNormal(
 }
 
 /**
- * Returns the disks that have far fewer slots than their share, by capacity, in their failure
- * domain. New placement groups bring them into use at once, while moving slots takes time.
+ * Returns the disks that are in far fewer placement groups than their fair share, by capacity, of
+ * their failure domain. The planner creates groups until none is left.
  *
- * Each new group also adds slots to up to `perDomainMax` - 1 other disks, so a disk may never
- * exceed 1 / `perDomainMax` of its share. The threshold is half of that, so planning terminates.
+ * A new group uses up to `perDomainMax` disks of the domain, so it raises the fair share too, and a
+ * disk might only ever reach 1 / `perDomainMax` of it. The threshold is half of that, so planning
+ * terminates.
  */
 function underusedDisks(
   domains: DisksByDomain,
@@ -278,7 +276,7 @@ function underusedDisks(
   return underused;
 }
 
-/** Plans placement groups with reduced redundancy. Reopens writable sealed ones first. */
+/** Plans reduced-redundancy placement groups. Prefers to reopen sealed ones on writable disks. */
 function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,
@@ -286,7 +284,7 @@ function openReduced(
   draft: GroupDraft,
 ): void {
   const normal = profileOfKind(map, kind);
-  // Uses the disks that are in service or, if they are too few, all writable disks.
+  // Avoid disks that are being removed from the cluster, unless the others are too few.
   const inService = disksInService(map);
   const domains = reducedProfile(inService, normal, kind) === null ? writableDisks(map) : inService;
   const profile = reducedProfile(domains, normal, kind);

@@ -19,7 +19,7 @@ export interface MoveOptions {
   readonly backfillsMax: number;
   /**
    * True once no node has joined for half a minute. Until then nothing is rebalanced, and a cluster
-   * without full-profile placement groups waits for more nodes instead of opening reduced ones.
+   * too small for its k+m waits for more nodes instead of opening narrower placement groups.
    */
   readonly isSettled: boolean;
   /** The cluster's time, on the same clock as `downSinceMs` of nodes. */
@@ -37,23 +37,22 @@ interface Leave {
 }
 
 /**
- * Plans the shard slots to move now. The limits include running moves. M1 has its own limits, so it
- * never waits for the others. All progress is in the map, so the next leader can continue. The
- * order is:
+ * Plans which shard slots (positions in placement groups) move to other disks now. All progress is
+ * in the map, so the next leader can continue. In order of priority, slots move:
  *
  * M1 away from disks that will not return: lost, fenced, in a retired zone, or on a node that is
- *    down for longer than the grace period;
- * M2 away from disks that an operator drains or replaces, or that are in another pool;
- * M3 to disks with which a placement group survives more, while it survives less than promised;
- * M4 to disks that hold less than their share by capacity, once no disk is out.
+ *    down past the grace period. M1 has its own concurrency limits, so it never waits for the rest;
+ * M2 away from disks that an operator drains or replaces, or that are in the wrong pool;
+ * M3 to disks that raise a group's fault tolerance, while that is below the configured target;
+ * M4 to disks that hold less than their share by capacity, unless a disk has an outage.
  *
- * M5: a stuck move never delays M1. It delays M2 to M4 only if all its group's disks are readable,
- * so that failing moves cannot seal all healthy groups.
+ * M5: a move that keeps failing never delays M1. If its group's disks are all readable, it counts
+ * against the limits of M2 to M4, or such moves could close all healthy groups to writes.
  *
- * After a move of M2 to M4, a group survives at least as much as before, or as much as promised.
- * Each step of M3 reduces the gap to the promise, so planning terminates.
+ * After a move of M2 to M4, a group's fault tolerance is no lower than before, or meets the target.
+ * Each step of M3 gets closer to the target, so planning terminates.
  *
- * `isAtRest` says that no disk is out and no slot moves.
+ * `isAtRest` is true if no slot moves, and no disk outage holds up planning.
  */
 export function planMoves(
   map: ClusterMap,
@@ -80,8 +79,8 @@ function isOut(map: ClusterMap, diskId: DiskId): boolean {
 }
 
 /**
- * Counts a running backfill against the concurrency limits. It is exempt if it cannot proceed, or
- * if it keeps failing while its placement group has an unreadable disk (M5).
+ * Counts a running backfill against the concurrency limits. So as not to block other moves, it is
+ * not counted if it cannot proceed, or keeps failing in a group with an unreadable disk (M5).
  */
 function countStarted(draft: MoveDraft, group: PlacementGroup, options: MoveOptions): void {
   const { map } = draft;
@@ -112,13 +111,13 @@ export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup):
 
 /** True for a disk on which a backfill cannot finish, so that it may be retargeted. */
 export function isUnfitTarget(map: ClusterMap, diskId: DiskId): boolean {
-  // A full disk is unfit too, as it may stay full. Shards already copied to it are deleted later.
+  // Give up on a backfill to a full disk too, because the disk may stay full.
   const disk = map.disks.get(diskId);
   if (disk?.state !== 'online' || disk.pool !== map.pool) return true;
   return !isDiskReadable(map, diskId) || leavingIntent(map, diskId) !== null;
 }
 
-/** True if a shard slot of these placement groups is or will be moving, ignoring down nodes. */
+/** True if one of these placement groups is backfilling, or has a lost, fenced or leaving disk. */
 export function hasSlotToMove(map: ClusterMap, groups: readonly PlacementGroup[]): boolean {
   const leaveOf = leavesOf(map, NO_GRACE);
   return groups.some(
@@ -156,7 +155,8 @@ function planLeaving(
       const leave = leaveOf(diskId);
       if (leave !== null) return [{ group, slot, ...leave }];
       if (group.backfill === null) return [];
-      // The backfill needs a new target: its placement group takes no writes until it finishes.
+      // The backfill lost its target disk. Pick another: the group takes no writes until it is
+      // done.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
   });
@@ -241,8 +241,8 @@ function downForMs(map: ClusterMap, node: StorageNodeEntry, nowMs: number): numb
 }
 
 /**
- * Returns how much longer the slots of a node that is down wait for its return; 0 when they move.
- * Null while the node is up, and while only its return or an operator can end the wait.
+ * Returns the time left until a down node's shards are rebuilt elsewhere; 0 once that is due. Null
+ * if no timer runs: the node is up, or its whole zone is down or in maintenance.
  */
 export function graceLeftMs(
   map: ClusterMap,
@@ -253,7 +253,7 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/** The nodes and disks down for over `nodeGraceMs`. Time affects a plan only through this list. */
+/** Returns the ids of the nodes and disks that have been down for longer than `nodeGraceMs`. */
 export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
   const nodes = [...map.nodes.values()].filter(
     (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,
@@ -282,8 +282,8 @@ function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   for (const group of groups) {
     if (!draft.hasCapacity('voluntary')) return;
     const promised = promisedNodesOf(map, group);
-    // Skip a multi-zone group that only has to survive a zone loss: it always does. A one-zone
-    // group needs the check, since it must survive a node loss once its zone has a second node.
+    // Placement guarantees that a multi-zone group survives a zone loss, so skip it if no more is
+    // promised. A one-zone group must survive a node loss once its zone has a second node.
     if (promised === 0 && group.zone === undefined) continue;
     const now = nodesBesideDomain(map, group.profile, group.slots, group.zone);
     if (now >= promised) continue;

@@ -19,7 +19,7 @@ import { reducedProfile } from './reduced-profile';
 import { TopologyCache } from './topology-cache';
 import { zoneConditionProblem } from './zone-condition';
 
-/** Minimum one-zone shard slots per disk, so that every disk of a zone is used. */
+/** Minimum number of single-zone placement groups per disk, so that every disk is used. */
 const SLOTS_PER_DISK_MIN = 2;
 
 const profiles = new TopologyCache<Profile | null>();
@@ -27,13 +27,13 @@ const profiles = new TopologyCache<Profile | null>();
 /**
  * Plans one-zone placement groups, for blobs that need not survive the loss of a zone. Pure.
  *
- * Z1 Each zone gets the widest profile with which no node has more than m slots. In a zone with a
+ * Z1 Each zone gets the widest k+m code with which no node has more than m shards. In a zone with a
  *    single node, its disks count as nodes. A zone gets no groups when it cannot keep two shards on
  *    separate nodes or disks.
- * Z2 A group that cannot stay unchanged is sealed and then emptied blob by blob, because its slots
- *    cannot move to another zone one at a time.
- * Z3 Nothing happens without a fully writable multi-zone group. A starting cluster waits for its
- *    nodes, and evacuated blobs need a target.
+ * Z2 A group that cannot stay unchanged is closed to writes and emptied blob by blob. Moving it to
+ *    another zone disk by disk would make it span two zones.
+ * Z3 Except under Z4, nothing happens without a fully writable multi-zone group. A starting cluster
+ *    waits for its nodes, and evacuated blobs need a target.
  * Z4 A cluster that awaits more zones has only one-zone groups, with a single copy if need be.
  *    These interim groups are emptied as soon as a multi-zone group can take their blobs.
  */
@@ -62,8 +62,8 @@ export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDr
 }
 
 /**
- * Returns the placement groups left from when the cluster had one zone, to be sealed. Empty until a
- * multi-zone replica group, which can take blobs of any size, is writable (Z4).
+ * Returns the placement groups left from when the cluster had one zone, to be closed for writes.
+ * Returns none until a replicated (k = 1) multi-zone group can take over writes of any size (Z4).
  */
 function outgrownGroups(map: ClusterMap): GroupDraft['seal'] {
   const active = [...map.groups.values()].filter(({ state }) => state === 'active');
@@ -80,7 +80,7 @@ export function isToBeEmptied({ zone, state, backfill }: PlacementGroup): boolea
   return zone !== undefined && state === 'sealed' && backfill === null;
 }
 
-/** True for a sealed one-zone placement group that has fewer than k disks left for good. */
+/** True if a one-zone placement group due for evacuation has permanently lost more than m disks. */
 export function isLostInZone(map: ClusterMap, group: PlacementGroup): boolean {
   if (!isToBeEmptied(group)) return false;
   const kept = group.slots.filter((diskId) => !isGivenUp(map, diskId)).length;
@@ -117,7 +117,7 @@ function reasonToEmpty(
   return hasSuccessor ? `zone ${zone} allows ${allowed.k}+${allowed.m} now` : null;
 }
 
-/** The widest profile that a zone allows (Z1). Down nodes count, as they may only be rebooting. */
+/** The largest k+m that fits in one zone (Z1). Down nodes count, as they may only be rebooting. */
 function oneZoneProfile(map: ClusterMap, zone: ZoneId, kind: GroupKind): Profile | null {
   return profiles.get(map, `${kind}/${zone}`, () => {
     const normal = profileOfKind(map, kind);
@@ -138,7 +138,7 @@ function isBetter(profile: Profile, than: Profile): boolean {
   return profile.m > than.m || (profile.m === than.m && profile.k > than.k);
 }
 
-/** Returns the desired number of one-zone placement groups per kind, for this many disks. */
+/** Returns how many single-zone placement groups of `profile` a zone with `disks` disks needs. */
 export function groupsWantedInZone(
   disks: number,
   profile: Profile,

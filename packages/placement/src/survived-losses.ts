@@ -17,10 +17,8 @@ export interface PlacedReplica {
 export type SurvivedLosses = readonly number[];
 
 /**
- * Computes which losses the replicas survive. `needed` of them must remain: k shards to decode, or
- * a majority of voters to elect a leader. The result is exact. It checks every set of zones. Of the
- * nodes it checks only those with the most replicas, which are the worst case because losses add
- * up. Similar zones are checked once, so that the work is bounded for any layout of 32 shards.
+ * Computes exactly how many zone and node losses the replicas survive in the worst case. `needed`
+ * of them must remain: k shards to decode, or a majority of voters to elect a leader.
  */
 export function survivedLosses(replicas: readonly PlacedReplica[], needed: number): SurvivedLosses {
   if (replicas.length < needed) return [];
@@ -43,7 +41,7 @@ export function survivedLosses(replicas: readonly PlacedReplica[], needed: numbe
   return end === -1 ? worst : worst.slice(0, end);
 }
 
-/** Returns the losses that all given layouts survive: the minimum for every number of zones. */
+/** Returns the combinations of zone and node losses that every entry of `all` survives. */
 export function weakestLosses(all: readonly SurvivedLosses[]): SurvivedLosses {
   const [first = [], ...others] = all;
   return others.reduce(

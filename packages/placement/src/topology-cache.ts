@@ -3,8 +3,8 @@ import { getOrAdd } from '@azimuth/common';
 import type { ClusterMap } from './cluster-map';
 
 /**
- * True when two maps have the same settings, nodes, disks and intents. It compares identities: a
- * new map shares the parts that have not changed with the map before.
+ * True if two cluster maps have the same settings, nodes, disks and operator requests (`intents`).
+ * Comparing references is enough, because a new map reuses the unchanged parts of the previous one.
  */
 export function isSameHardware(a: ClusterMap, b: ClusterMap): boolean {
   return (

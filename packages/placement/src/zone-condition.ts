@@ -12,13 +12,12 @@ export type ZoneConditionProblem =
   | { readonly kind: 'outside-zone'; readonly diskId: DiskId };
 
 /**
- * P1: there are n distinct disks, and no zone holds more than m of them, so that the remaining
- * shards can be decoded after the loss of any one zone. Returns null when the condition holds.
+ * P1: a placement group has k + m distinct disks (data + parity), and no zone holds more than m of
+ * them, so that its data survives the loss of any one zone. Returns null when this holds.
  *
- * A cluster that was created with a single zone cannot meet this condition. There it applies to
- * nodes: no node holds more than m slots, and the cluster survives the loss of one node. The same
- * applies to a group inside one `zone`. If that zone has a single node, each disk counts
- * separately. Only a group inside one zone may be a single copy, which promises nothing.
+ * In a cluster created with a single zone, the limit of m applies per node instead. The same goes
+ * for a group confined to `zone`, or per disk if that zone has a single node. Only such a confined
+ * group may store a single copy without any redundancy.
  */
 export function zoneConditionProblem(
   map: ClusterMap,
@@ -71,10 +70,8 @@ function isZoneOfOneNode({ disks }: ClusterMap, zone: ZoneId): boolean {
 }
 
 /**
- * Returns how many nodes may be lost in addition to any one failure domain, so that k slots remain.
- * This holds for every choice of nodes in the other domains. -1 when the loss of a single domain is
- * too much. With one slot on each node, the worst case is `c + f <= m`, with c slots in the fullest
- * domain and f further nodes.
+ * Returns how many more nodes can fail after the loss of one failure domain, in the worst case,
+ * with k shards still left. -1 if the loss of a domain alone can leave fewer than k.
  */
 export function nodesBesideDomain(
   map: ClusterMap,
@@ -108,8 +105,8 @@ export function promisedNodesOf(
 }
 
 /**
- * Returns why a profile cannot give the configured fault tolerance with this many zones, or null.
- * With one zone, the failure domains are nodes, and their number is not limited.
+ * Returns why a k+m profile cannot survive losing a zone plus `nodesBeside` nodes, or null if it
+ * can. Always null for a cluster with one zone.
  */
 export function profileProblem(
   profile: Profile,

@@ -1,9 +1,9 @@
 import { Packr } from 'msgpackr';
 
 /**
- * MessagePack without extensions for classes or shared structures. Equal values with equal
- * insertion order therefore have equal bytes on every replica. Decoded bytes are Buffer views of
- * the input. The names in a map are data: `toJSON` is no hook, and `__proto__` stays as it is.
+ * Plain MessagePack, so that equal values with equal key order encode to the same bytes on every
+ * replica. Decoded binary values are views of the input buffer. Keys named `toJSON` or `__proto__`
+ * are treated like any other key.
  */
 const OPTIONS = { useRecords: false, moreTypes: false, useToJSON: false };
 const packr = new Packr({ ...OPTIONS, mapsAsObjects: true });
@@ -12,12 +12,12 @@ const exactPackr = new Packr({ ...OPTIONS, mapsAsObjects: false });
 const PROTO = Buffer.from('__proto__');
 
 /**
- * When to replace `packr`'s shared output buffer, and the new size. The buffer grows to four times
- * the largest result and never shrinks, so each retained small result would pin megabytes.
+ * After a result over `resultBytesMax`, `packr` gets a new output buffer of `firstBytes`. Its
+ * buffer never shrinks and results are views of it, so small ones would otherwise pin megabytes.
  */
 const SHARED = { resultBytesMax: 256 * 1024, firstBytes: 8 * 1024 };
 
-/** Encodes a value as MessagePack. The result shares a buffer: copy it to retain many for long. */
+/** Encodes a value as MessagePack. The result pins a larger buffer, so copy it to keep it long. */
 export function encodeRecord(value: unknown): Buffer {
   const bytes = packr.pack(value);
   if (bytes.length > SHARED.resultBytesMax)

@@ -4,9 +4,9 @@ import type { Dictionary } from '@azimuth/common';
 
 const TEXT_LENGTH_MAX = 8_192;
 const NAME_LENGTH_MAX = 256;
-/** Limit on the total length of a dictionary's names and values. Request headers allow 8 KiB. */
+/** Most characters in a dictionary's names and values: twice what request headers can carry. */
 const DICTIONARY_LENGTH_MAX = 16_384;
-/** S3 allows ten tags on an object. This limit only keeps version heads small. */
+/** A loose bound that keeps metadata records small. S3's limit of ten tags is not enforced here. */
 const TAGS_MAX = 50;
 const TAG_NAME_LENGTH_MAX = 256;
 const TAG_VALUE_LENGTH_MAX = 512;

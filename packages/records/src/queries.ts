@@ -25,7 +25,6 @@ import type {
   RewindStep,
 } from './objects/rewind-records';
 
-/** A query of a metadata group: its arguments and its result. */
 interface Of<Args, Result> {
   readonly args: Args;
   readonly result: Result;
@@ -38,7 +37,7 @@ interface ListQuery<Position> {
   readonly delimiter: string;
   readonly after: Position | null;
   readonly limit: number;
-  /** True to get encoded `rows` instead of `entries`. A page may then end before the limit. */
+  /** Requests the entries in encoded form, as `rows`. A page is then also limited in bytes. */
   readonly withRows?: boolean;
 }
 
@@ -58,11 +57,11 @@ export type RecoveryPoints = readonly (readonly [
   revokedMs: number,
 ])[];
 
-/** The copies of a bucket's versions that have not arrived in other regions. */
+/** A bucket's backlog of versions that still have to be replicated to other regions. */
 export interface CopyBacklog {
   /** Exact counts by replication rule. Rules without a backlog are absent. */
   readonly rules: readonly RuleBacklog[];
-  /** For each destination, the version that waits longest. */
+  /** For each destination bucket, the version that has waited longest to be replicated. */
   readonly oldest: readonly PendingCopy[];
 }
 
@@ -72,7 +71,7 @@ export interface RuleBacklog {
   readonly rule: string;
   readonly pendingVersions: number;
   readonly pendingBytes: number;
-  /** Numbers of versions whose copy has FAILED, by reason; `Unknown` for those without one. */
+  /** Counts of versions whose replication FAILED, by reason (`Unknown` if none was recorded). */
   readonly failed: Readonly<Record<string, number>>;
 }
 
@@ -126,8 +125,8 @@ export interface ListVersionEntry extends ListEntry {
 }
 
 /**
- * Start of a page of versions: strictly after the version, after all versions of the key when
- * `versionId` is null, or after all keys that begin with `key`.
+ * A page of versions starts after this version of `key`. If `versionId` is null, it starts after
+ * all versions of `key`; with `isPrefix`, after all keys that begin with `key`.
  */
 export interface VersionPosition extends ListPosition {
   readonly versionId: string | null;
@@ -152,7 +151,7 @@ export interface RootQueries {
       readonly after: string | null;
       readonly prefix: string;
       readonly limit: number;
-      /** Ends the page once its buckets' configurations total this length. 1.0 ignores it. */
+      /** Page size limit, as total length of the bucket configurations. Release 1.0 ignores it. */
       readonly lengthMax?: number;
     },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
@@ -160,14 +159,14 @@ export interface RootQueries {
   /** The deleted buckets that a recovery window keeps; with `owner`, only those of this account. */
   readonly ListDeletedBuckets: Of<{ readonly owner?: string }, readonly DeletedBucket[]>;
   /**
-   * For how long each bucket, deleted or not, keeps its removed versions: 0 for an unknown one, and
-   * null while a rewind needs them all.
+   * How many ms each bucket, deleted or not, keeps its removed versions: 0 for an unknown bucket,
+   * and null (no limit) while the bucket is being reverted to an earlier time.
    */
   readonly GetRecoveryWindows: Of<
     { readonly bucketIds: readonly string[] },
     readonly (number | null)[]
   >;
-  /** All identities but access keys and token keys, which are secret. 1.0 ignores `kind`. */
+  /** Lists IAM records, except the secret access and token keys. Release 1.0 ignores `kind`. */
   readonly ListIdentities: Of<{ readonly kind?: IdentityEntry['kind'] }, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
   readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
@@ -175,8 +174,8 @@ export interface RootQueries {
   readonly ListLeases: Of<{ readonly prefix: string }, readonly LeaseRecord[]>;
   readonly GetRepair: Of<Record<string, never>, RepairRecord | null>;
   /**
-   * Lists the due placement group checks of these kinds: first those that an event requires, then
-   * the periodic ones, which are staggered among the groups. A null `periodMs` omits the latter.
+   * Lists the placement group consistency checks that are due: first those triggered by an event
+   * such as a disk outage, then the periodic ones. A null `periodMs` omits the latter.
    */
   readonly ListDueChecks: Of<
     {
@@ -211,11 +210,11 @@ export interface IndexQueries {
     IndexQueries['GetVersion']['result'] | 'gone'
   >;
   /**
-   * Lists the objects that were current at a time, except those that are gone. A page can be short
-   * or empty before the end. Its `next` is then the last key that it has looked at.
+   * Lists the versions that were current at a time, except those permanently deleted since. Even a
+   * short or empty page may be followed by more; its `next` is then the last key examined.
    */
   readonly ListObjectsAt: Of<ListQuery<ListPosition> & PointInTime, ListObjectsResult>;
-  /** Plans a rewind's next keys. `rewindMs` is when the rewind began; null for a preview. */
+  /** Plans a page of a restore to time `toMs`. `rewindMs` is when it began; null for a preview. */
   readonly PlanRewind: Of<
     {
       readonly bucketId: string;
@@ -228,11 +227,11 @@ export interface IndexQueries {
     {
       readonly steps: readonly RewindStep[];
       readonly isTruncated: boolean;
-      /** The cursor, when the page ends inside a key with a long history. `steps` may be empty. */
+      /** Where to resume if this (possibly empty) page ends partway through one key's versions. */
       readonly next?: HistoryPosition;
     }
   >;
-  /** When the bucket last lost a version that point-in-time reads would need; 0 for never. */
+  /** When the bucket last discarded a version that point-in-time reads would need; 0 for never. */
   readonly GetForgottenTime: Of<{ readonly bucketId: string }, number>;
   /** Lists a bucket's overwrite and delete counts from `sinceMs` on, oldest first, in pages. */
   readonly ListChangeCounts: Of<
@@ -244,22 +243,22 @@ export interface IndexQueries {
     { readonly after: string | null },
     readonly { readonly bucketId: string; readonly oldestMs: number }[]
   >;
-  /** The oldest versions in a bucket's recovery window that were removed by `untilMs`. */
+  /** Lists a bucket's oldest deleted but recoverable versions, up to deletion time `untilMs`. */
   readonly ListKeptVersions: Of<
     { readonly bucketId: string; readonly untilMs: number },
     readonly RemovedVersionId[]
   >;
-  /** Lists a key's versions in the recovery window. Pages may be empty until `next` is null. */
+  /** Lists a key's deleted but recoverable versions. Only a null `next` marks the last page. */
   readonly ListKeptOfKey: Of<
     ObjectAddress & { readonly from: Uint8Array | null },
     { readonly versions: readonly RemovedVersionId[]; readonly next: Uint8Array | null }
   >;
-  /** Returns whether an import may still change each key. Without an import, all are `sealed`. */
+  /** Returns for each key whether a running import from another store may still change it. */
   readonly GetKeyStates: Of<
     { readonly bucketId: string; readonly keys: readonly string[] },
     readonly KeyState[]
   >;
-  /** Lists keys from `fromKey` on that the import may no longer change, or had a problem with. */
+  /** Lists the keys from `fromKey` on that no longer sync from the import source, or failed to. */
   readonly ListImportedKeys: Of<
     { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
     readonly ImportedKey[]
@@ -274,7 +273,7 @@ export interface IndexQueries {
     ListVersionsResult
   >;
   readonly GetUpload: Of<ObjectAddress & { readonly uploadId: string }, UploadRecord | null>;
-  /** Looks up a part. Null for an upload that is unknown or aborted, or whose version is gone. */
+  /** Looks up a part. Null if the upload is unknown or aborted, or its completed object is gone. */
   readonly GetPart: Of<
     ObjectAddress & { readonly uploadId: string; readonly partNumber: number },
     | { readonly status: 'open'; readonly upload: UploadRecord; readonly part: PartRecord | null }
@@ -306,7 +305,7 @@ export interface IndexQueries {
     },
     { readonly uploads: readonly UploadRecord[]; readonly isTruncated: boolean }
   >;
-  /** The reference to each blob, in request order; null when no record references it. */
+  /** Finds the version or part that references each blob, in request order; null if none does. */
   readonly ResolveBlobs: Of<
     { readonly blobIds: readonly string[] },
     readonly (BlobReference | null)[]
@@ -321,7 +320,7 @@ export interface IndexQueries {
   >;
   /** The earliest creation time, from `fromMs` on, of a referenced blob; null when there is none. */
   readonly FirstBlobTime: Of<{ readonly fromMs: number }, number | null>;
-  /** The versions that share the body `bodyId`. `kept` ones are in a recovery window. */
+  /** Lists the versions that share the data `bodyId`. `kept`: deleted, but still recoverable. */
   readonly ListBodyHolders: Of<
     ObjectAddress & { readonly bodyId: number },
     readonly (Pick<
@@ -357,16 +356,15 @@ export interface IndexQueries {
     { readonly position: number; readonly limit: number },
     { readonly entries: readonly LockTrailEntry[]; readonly length: number }
   >;
-  /** The versions whose restore needs `SettleRestore` at `nowMs`, the most urgent first. */
+  /** The versions whose RestoreObject is due to complete or expire, the most urgent first. */
   readonly ListDueRestores: Of<
     { readonly nowMs: number; readonly limit: number },
     readonly VersionAddress[]
   >;
   /**
-   * Returns the next inline bodies to move to blobs, oldest first. The newest `keptBytes` of bodies
-   * stay inline, or more on a busy node with free space. The responding node keeps the cursor, as
-   * each replica stores bodies in its own order. `isRewound` or a restart resets the cursor. A page
-   * may be empty before the end.
+   * Returns the next object bodies to move out of the metadata store into blobs, oldest first.
+   * Skips at least the newest `keptBytes` of them. The responding node keeps the cursor, and resets
+   * it on `isRewound` or a restart. A page may be empty before the end.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },
@@ -424,7 +422,7 @@ export interface IndexQueries {
 export type RootQueryName = keyof RootQueries;
 export type IndexQueryName = keyof IndexQueries;
 
-/** A rewind plan's cursor among one key's versions. `serial` identifies a deleted version. */
+/** A cursor among one key's live and deleted versions. `serial` is null for a live one. */
 export interface HistoryPosition {
   readonly key: string;
   readonly sequence: number;

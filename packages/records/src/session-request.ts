@@ -26,7 +26,7 @@ const intent = z.discriminatedUnion('kind', [
     kind: z.literal('change'),
     add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
     remove: nodeIds,
-    /** Makes the added nodes vote only in index groups. `if-wanted`: add them only if needed. */
+    /** Added nodes vote only in index groups. `if-wanted` skips them if the zone has enough. */
     hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
   // Allows or forbids Raft leadership for one node, or for all nodes of a zone.
@@ -57,7 +57,7 @@ const heartbeat = z.object({
   disks: z.array(diskStatistics).max(1_000),
   /** The directories of the disks that are down. Some have not opened, and so have no id. */
   downPaths: z.array(z.string().max(4_096)).max(1_000).optional(),
-  /** True in a process's last heartbeat. The leader responds once it has acted on it. */
+  /** True if the node is shutting down. The response waits for gateways to stop using it. */
   isStopping: z.boolean().optional(),
 });
 
@@ -95,7 +95,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     args: queryArguments,
     /** The requesting account, for round-robin among listings. Absent for internal work. */
     sender: z.string().optional(),
-    /** The index group's last split known to the client, to detect stale routing. */
+    /** Number of this index group's latest split that the client knows. Detects stale routing. */
     split: count.optional(),
     wantsIndex,
   }),
@@ -106,19 +106,19 @@ const requestSchema = z.discriminatedUnion('kind', [
     since: count,
     waitMs: count,
     withIdentities: z.boolean(),
-    /** True when the client accepts settings in a delta. Release 1.0.0 needs a full map. */
+    /** True if the client accepts settings in incremental map updates. Release 1.0.0 does not. */
     takesSettings: z.boolean().optional(),
   }),
   z.object({ kind: z.literal('heartbeat'), heartbeat }),
   // Looks up blob references in the node's own replica, without a quorum; see `BlobWitness`.
   z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),
   z.object({ kind: z.literal('status') }),
-  // Returns a `GroupLeader` for each Raft group, as the node sees it. With `isBusy`, a gateway
-  // reports that it has requests, so the node must not quiesce.
+  // Returns each Raft group's leader, as the node sees it. A gateway with S3 traffic sets `isBusy`,
+  // which keeps the node from putting Raft into idle mode.
   z.object({ kind: z.literal('leaders'), isBusy: z.boolean().optional() }),
   // Exchanges handshakes with any node. `clusterId` is the cluster that the caller expects.
   z.object({ kind: z.literal('greet'), clusterId: text, greeting: handshakeSchema.nullable() }),
-  // Transfers leadership. Like `members`, sent by the root leader to the leader of `group`.
+  // Asks the leader of Raft group `group` to transfer its leadership to node `target`.
   z.object({ kind: z.literal('lead'), group: text, target: text }),
   z.object({
     kind: z.literal('members'),
@@ -152,7 +152,7 @@ export function decodeRequest(body: Buffer): SessionRequest {
   return request as SessionRequest;
 }
 
-/** Fast path that accepts valid commands and queries: the schema costs more than a read does. */
+/** Validates the envelope of a command or query by hand, which is faster than the zod schema. */
 function isCommonRequest(request: unknown): boolean {
   if (!isDictionary(request) || !isTextUpTo(request['group'], TEXT_LENGTH_MAX)) return false;
   const { kind, name, command, args } = request;

@@ -33,19 +33,19 @@ export type SessionResponse =
 type ResponseLogIndex = number | null;
 
 /**
- * One replica's report of which blobs it references. A blob that is unreferenced and too old to
- * commit at `appliedMs` stays unreferenced. Do not rely on a single replica: it may have silently
- * lost the reference to bit rot.
+ * One replica's report of which blobs it references. A blob must be committed within a time limit,
+ * so one that is unreferenced and past that limit at `appliedMs` stays unreferenced. Do not rely on
+ * a single replica: it may have silently lost the reference to bit rot.
  */
 export interface BlobWitness {
   readonly nodeId: string;
-  /** Time of the replica's last applied entry, not counting unaccepted forward clock jumps. */
+  /** Time of the replica's last applied entry, minus forward clock jumps that may be errors. */
   readonly appliedMs: number;
   /** Whether the replica has a reference to each blob, in request order. */
   readonly isReferenced: readonly boolean[];
 }
 
-/** The blob reference reports of an index group's reachable replicas, out of `nodeCount`. */
+/** Which blobs each reachable replica references. `nodeCount` includes unreachable replicas. */
 export interface BlobWitnesses {
   readonly nodeCount: number;
   readonly witnesses: readonly BlobWitness[];
@@ -65,9 +65,9 @@ export interface HeartbeatResult {
  * changes. `version` is the root log index of this state, confirmed by the leader's quorum.
  */
 export type WatchResult = {
-  /** The root leader's latest log position and epoch, for rollback detection. */
+  /** The leader's Raft log position, used to detect metadata restored to an older state. */
   readonly history?: History;
-  /** Lower bound on the time from the request's arrival until a quorum confirmed this state. */
+  /** Lower bound on the time from the request's arrival until a quorum confirmed this result. */
   readonly waitedMs?: number;
   /** True when the cluster has had neither requests nor changes for a few seconds. */
   readonly isQuiet?: boolean;
@@ -88,9 +88,9 @@ export interface ClusterMapDocument {
   /** The metadata nodes. Always the complete list, even in a delta. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly intents: readonly Intent[];
-  /** Whether the region is active or passive; sent in every delta. Null before any change. */
+  /** Whether the region is active or passive, even if unchanged. Null (never set) means active. */
   readonly regionState: RegionState | null;
-  /** Space usage of disks and shard slots. Absent before the first report, or if unchanged. */
+  /** Bytes used per disk and placement group. Absent before the first report, or if unchanged. */
   readonly usage?: UsageReport;
   readonly buckets: readonly BucketRecord[];
   /** The IAM records; empty unless the watch had `withIdentities`. */
@@ -124,7 +124,7 @@ export interface ReplicaIntegrity {
   readonly isDamaged: boolean;
   /** True from the detection of a corrupt file until the replica is rebuilt. */
   readonly hasRottenFile?: boolean;
-  /** Version of the code that applies entries. Only replicas of one version are comparable. */
+  /** Version of the state machine code. Replicas' hashes are comparable only if it is equal. */
   readonly applyVersion: number;
   /** Hashes chained over the applied changes. The last one is at the applied index. */
   readonly digests: readonly StateMark[];
@@ -141,12 +141,12 @@ export function isSound({ isDamaged, hasRottenFile }: ReplicaIntegrity): boolean
 export interface FailedEntry {
   readonly index: number;
   readonly term: number;
-  /** The name of the entry's command, and the object that it concerns. */
+  /** Text for operators that names the entry's command and the object that it concerns. */
   readonly command: string;
   readonly error: string;
 }
 
-/** Data that a metadata node rebuilds, usually because it is corrupt. */
+/** A report that a metadata node is rebuilding some of its data, usually due to corruption. */
 export interface MetadataFinding {
   /** The affected Raft group; null for data that all groups share. */
   readonly group: string | null;
@@ -154,7 +154,7 @@ export interface MetadataFinding {
   /** `local`: rebuilt from other data of this node. `peers`: restored from the leader. */
   readonly remedy: 'local' | 'peers';
   readonly foundMs: number;
-  /** True when the state is rebuilt because of a crash loop, and no corruption was found. */
+  /** True if the state machine is rebuilt after repeated crashes, with no corruption found. */
   readonly isPrecaution?: boolean;
 }
 
@@ -172,7 +172,7 @@ export interface StorageSighting extends NodeHeartbeat {
   readonly ageMs: number;
   /** Flap damping: set while a responsive node is held `down` after repeated failures. */
   readonly holdDown?: {
-    /** Remaining hold-down time, if the node keeps responding. */
+    /** Time until the node is marked up again, if it keeps responding. */
     readonly leftMs: number;
     /** How often the node went down recently. */
     readonly downs: number;
@@ -180,11 +180,11 @@ export interface StorageSighting extends NodeHeartbeat {
 }
 
 interface SlotsStatus {
-  /** The last split in which the index group took part; 0 for none. */
+  /** The number of index groups right after this one's last split; 0 if it was never in a split. */
   readonly split: number;
   /** True until the index group has deleted the records that its last split moved away. */
   readonly isSweeping: boolean;
-  /** Number of versions and delete markers, including those left over from a split. */
+  /** Number of versions and delete markers stored, even if another index group now owns them. */
   readonly versions: number;
   /** Size of the index group's newest snapshot. */
   readonly sizeBytes: number;
@@ -212,12 +212,12 @@ export interface MetadataStatus {
   /** The metadata nodes according to this replica of `root`, which may be stale. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly volume: VolumeStatus;
-  /** True when the node refuses to serve: its server's disks show that its log was rolled back. */
+  /** True if the node stopped serving: its Raft log lacks a position saved on its storage disks. */
   readonly isOlderThanDisks?: boolean;
   /** Clock skew and jumps. Absent until a majority has reported its time, and in release 1.0. */
   readonly clock?: ClockStatus | undefined;
   /** Only on the root leader: the last heartbeat of each storage node, with its statistics. */
   readonly storage: readonly StorageSighting[];
-  /** How long a node may be down before its shard slots move. Only on the root leader. */
+  /** How long a node may be down before its shards move. Only the root Raft leader reports it. */
   readonly nodeGraceMs?: number;
 }

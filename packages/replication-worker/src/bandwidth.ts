@@ -18,7 +18,7 @@ export interface BandwidthLimits {
   readonly periods: readonly BandwidthPeriod[];
 }
 
-/** Reads `08:00-18:00=1000000`; null when the text is not a period. */
+/** Parses a daily window and its bytes per second, as in `08:00-18:00=1000000`; null if invalid. */
 export function parseBandwidthPeriod(text: string): BandwidthPeriod | null {
   const match = /^([01]\d|2[0-3]):([0-5]\d)-([01]\d|2[0-3]):([0-5]\d)=([1-9]\d{0,14})$/.exec(text);
   if (match === null) return null;

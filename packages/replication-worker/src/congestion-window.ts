@@ -25,12 +25,12 @@ export class CongestionWindow {
     return this.#size;
   }
 
-  /** Counts the window's halvings. Note it when a copy starts, and pass it to `fail`. */
+  /** How often the window was halved. Read it before a request, to pass to `fail` if that fails. */
   get round(): number {
     return this.#round;
   }
 
-  /** True while failures have shrunk the window to one copy at a time, and none has succeeded. */
+  /** True if failures have cut concurrency to one request, and none has succeeded since. */
   get isStalled(): boolean {
     return this.#size === 1 && this.#failures > 0;
   }
@@ -41,8 +41,8 @@ export class CongestionWindow {
   }
 
   /**
-   * Halves the congestion window after a failed copy, and returns the backoff in ms. Concurrent
-   * copies often fail together, so only the first failure among those begun in `round` counts.
+   * Halves the congestion window after a failed copy, and returns the backoff in ms. `round` is the
+   * number of halvings when the copy began, so that copies that fail together halve it only once.
    */
   fail(round: number): number {
     if (round !== this.#round) return 0;

@@ -19,9 +19,9 @@ export interface CopyTask {
   readonly sequence: number;
   /** Event log positions of the events that this task handles. */
   readonly positions: readonly number[];
-  /** Time of the task's first event. */
+  /** Time of the earliest change that this task replicates. */
   readonly sinceMs: number;
-  /** True when the task's first event is the creation of the version. */
+  /** True if this copy was triggered by the version's creation, not by a later change to it. */
   readonly isNew: boolean;
   readonly attempts: number;
 }
@@ -32,24 +32,24 @@ interface OpenTask extends CopyTask {
   state: 'waiting' | 'running' | 'postponed';
 }
 
-/** The events of one index group that are not all handled, oldest first. */
+/** One index group's object change events, starting at the oldest that is not yet handled. */
 interface OpenEvents {
   readonly events: VersionEvent[];
   /** Positions of events that were handled while an earlier event is still unhandled. */
   readonly done: Set<number>;
-  /** Position of the next event to come. */
+  /** Position in the bucket's event log of the next event to be queued. */
   next: number;
 }
 
 /**
- * Decides which versions a replication stream copies next. Pure: the caller does the copying.
+ * Decides which object versions to replicate next, from logs of change events. Does no I/O.
  *
  * Q1 A key's versions are copied sequentially, in event order. Different keys are independent.
- * Q2 Several events of a version cause one copy, unless the copy has already begun: its state may
- *    have been read before the later event.
- * Q3 An index group's position is that of its first unhandled event, so a crash loses no event.
- * Q4 The events buffered beyond that position are limited. Until the limit, a version that cannot
- *    be copied blocks no others.
+ * Q2 Several events of a version cause one copy, unless the copy has already begun: it may have
+ *    read the version before the later event.
+ * Q3 The cursor in each log stays at the first unhandled event, so a crash loses no event.
+ * Q4 The events buffered beyond that cursor are limited. Until the limit, a version that cannot be
+ *    copied blocks no others.
  */
 export class CopyQueue {
   readonly #eventsMax: number;

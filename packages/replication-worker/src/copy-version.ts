@@ -34,12 +34,12 @@ export interface CopyContext {
   readonly contentOf: (version: Omit<ContentRequest, 'bucket'>) => Promise<VersionContent>;
   /** Memory for the bytes that come from storage nodes. */
   readonly memory: FairSemaphore;
-  /** The time before which all writes have reached the destination, or 0. Sent with each copy. */
+  /** All writes before `completeMs` are replicated. Claims made before `revokedMs` are void. */
   readonly recoveryPoint: () => Pick<SentHead, 'completeMs' | 'revokedMs'>;
   readonly signal: AbortSignal;
 }
 
-/** A version that needs a copy. */
+/** A version that has yet to be replicated to the destination bucket. */
 interface OpenVersion extends CopiedVersion {
   readonly body: VersionBody | null;
 }
@@ -51,12 +51,12 @@ export type CopyOutcome =
   | { readonly kind: 'failed'; readonly reason: string };
 
 /**
- * Brings a version's replica up to date and records the status. The event is only a hint: the
- * version's current state decides. After a crash in between, the idempotent copy repeats (R-19).
+ * Replicates a version's current state, then records its replication status. After a crash between
+ * the two steps, the idempotent copy repeats (R-19).
  *
- * @param isLastTry true when any rejection fails the version, even one with the scope `bucket`
- * @throws DestinationError with the scope `temporary` or `bucket`; the errors of the metadata
- *   client and of the data path
+ * @param isLastTry true to mark the version FAILED even for a bucket-wide error, and not throw
+ * @throws DestinationError if the failure is temporary or affects the whole destination bucket; the
+ *   errors of the metadata client and of the data path
  */
 export async function copyVersion(
   context: CopyContext,
@@ -98,8 +98,8 @@ export async function copyVersion(
 }
 
 /**
- * False if the copy got version id `null`, which the key's next write overwrites despite any lock.
- * That is acceptable only for empty, unlocked objects such as folder markers (R-26).
+ * True if the destination stored the copy safely. Version id `null` is unsafe, as the key's next
+ * write overwrites it, but is tolerated for empty, unlocked objects such as folder markers (R-26).
  */
 function isKept(head: VersionHead, copyId: string | null): boolean {
   return copyId !== 'null' || (head.sizeBytes === 0 && !hasLock(head));
@@ -128,8 +128,8 @@ export async function markOverdue(context: CopyContext, task: CopyTask): Promise
 }
 
 /**
- * Returns the task's version if it still needs a copy, else null. That includes a FAILED version:
- * its task is still queued, so it failed only because the destination was rejecting all copies.
+ * Returns the task's version if it still needs a copy, else null. A FAILED version still needs one:
+ * with its task still queued, it failed only because the destination was rejecting all copies.
  */
 async function findOpenVersion(context: CopyContext, task: CopyTask): Promise<OpenVersion | null> {
   return asOpen(context, await findVersion(context, task));
@@ -155,9 +155,9 @@ function asOpen(
 }
 
 /**
- * Sends a version to a destination where the last version to arrive becomes current (R-24). If a
- * newer version is already there, it is first marked PENDING, so that it is resent even after a
- * crash. Returns the copy's version id if it is the destination's current version.
+ * Sends a version to a destination where the last arrival becomes current (R-24). A newer version
+ * that is already there must then be resent, so that one is marked PENDING first, in case we crash.
+ * Returns the copy's version id if the copy is now current there.
  */
 async function sendInOrder(
   context: CopyContext,
@@ -178,9 +178,9 @@ async function sendInOrder(
   }
   await requestAgain(context, task, newer);
   const copyId = await send(context, version);
-  // If another worker sent a newer version meanwhile, requeue it so that it ends up current.
+  // If another worker sent a newer version meanwhile, ours now hides it, so resend the newer one.
   await requestAgain(context, task, await findNewerCopy(context, task, head));
-  // Earlier copies of this version also need its tag, ACL and lock changes.
+  // If this version was sent before, also update the tags, ACL and lock of those duplicates.
   if (newer === null) await sendChange(context, version);
   return copyId;
 }
@@ -196,7 +196,7 @@ async function isBelowArchive(
   newer: CopiedVersion | null,
 ): Promise<boolean> {
   if (newer !== null && needsRestore(newer.head)) return true;
-  // The remaining check applies only to the first copy of a pre-existing object version.
+  // Check further only for a version that is first copied later than at its creation.
   if (isNew || head.isDeleteMarker || state.copyIds !== undefined) return false;
   const query = { bucketId, key, versionId: null, withBody: false };
   const newest = (await metadata.queryIndex(group, 'GetVersion', query, { signal }))?.head;
@@ -205,8 +205,8 @@ async function isBelowArchive(
 }
 
 /**
- * Queues the key's newest replicated version to be sent again, since a deleted or failed version
- * may leave an older one current at the destination (R-24). Returns a search cursor; null if done.
+ * Requeues a key's newest replicated version, as a deleted or failed one may leave an older one
+ * current at the destination (R-24). Returns where to resume searching for it; null if done.
  */
 async function restoreNewest(
   context: CopyContext,
@@ -220,8 +220,8 @@ async function restoreNewest(
 }
 
 /**
- * Runs `restoreNewest` for a deleted version. Such a version cannot be marked FAILED, so an
- * unfinished search throws a temporary error instead, and resumes on the task's next attempt.
+ * After a version is deleted, requeues the key's newest replicated version so that it is current at
+ * the destination. If finding it takes too many pages, throws a temporary error; the retry resumes.
  */
 async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promise<void> {
   const next = await restoreNewest(context, task, unfinishedSearches.get(task));
@@ -261,7 +261,7 @@ async function requestAgain(
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
   const { head, state } = version;
-  // A repair resends tags and lock to a third-party S3 store, which may not have kept them as sent.
+  // For `verify --repair`, resend tags and lock to a third-party store, which may have lost them.
   const hasAttributes = hasLock(head) || Object.keys(head.tags).length > 0;
   const isRepaired = state.isRepair === true && hasAttributes && 'findOnTop' in context.destination;
   if (head.changed === undefined && !isRepaired) return false;
@@ -282,7 +282,7 @@ function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVe
   };
 }
 
-/** Sends a version or delete marker. Returns the result of `putVersion`; null for a marker. */
+/** Sends a version or delete marker. Returns a version's new id if the destination assigns one. */
 async function send(context: CopyContext, version: OpenVersion): Promise<string | null> {
   const { destination, contentOf, memory, owner, signal } = context;
   const { head, body, state } = version;
@@ -291,8 +291,7 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     await destination.putMarker(sent, signal);
     return null;
   }
-  // For a version that was itself replicated here, only attribute changes are sent (R-9). So do not
-  // recreate it if the destination lacks it.
+  // Never send the data of a version that is itself a replica, only its attribute changes (R-9).
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // R-7: nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

@@ -73,7 +73,7 @@ export class EventLogWatch {
     }
   }
 
-  /** Polls the event logs once. Returns true if it woke a waiter. */
+  /** Polls the event logs once. Returns true if it woke a caller that waits for events. */
   async #poll(signal: AbortSignal): Promise<boolean> {
     // Serve only the current waiters: the poll's result may be too old for one that arrives later.
     const waiters = [...this.#waiters];

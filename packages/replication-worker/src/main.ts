@@ -25,7 +25,7 @@ const DESTINATIONS_AT_FULL_SPEED = 8;
 /**
  * Runs a replication worker until `close`.
  *
- * @param openGuard evaluates key policies. That code is in another role, so the program passes it.
+ * @param openGuard creates the check that a KMS key's policy allows decryption
  * @throws StoreError INVALID_ARGUMENT with the name of each invalid setting, or the error of a file
  *   or port that cannot be used.
  */
@@ -85,7 +85,7 @@ export async function runReplication(
     const running = worker.run();
     runtime.onClose(() => {
       stopped.abort();
-      // Closing the view ends the replication worker's wait for a view change.
+      // Wake the worker if it is waiting for a cluster state update, so that it can stop.
       view.close();
       return running;
     });

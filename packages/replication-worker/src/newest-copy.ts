@@ -8,7 +8,7 @@ import type { Destination } from './destination/destination';
 /** First page size when searching a key's newest replicated version. It nearly always suffices. */
 const FIRST_PAGE_VERSIONS = 4;
 const PAGE_VERSIONS = 500;
-/** Most pages to search for a key's newest replicated version. Each costs up to 3 requests. */
+/** Most pages of a key's version listing to search for its newest replicated version. */
 const PAGES_MAX = 21;
 
 interface SearchContext {
@@ -74,7 +74,7 @@ async function firstCopy(
     failed.push({ head, state });
   }
   if (failed.length === 0) return copied;
-  // A FAILED version may still have a copy, if only an attribute update was rejected.
+  // The destination may have a FAILED version: perhaps just a later metadata update failed.
   const onTop = await destination.findOnTop?.(
     failed.map(({ head }) => head),
     signal,

@@ -6,7 +6,7 @@ import { parseBandwidthPeriod } from './bandwidth';
 
 const MIB = 1024 * 1024;
 
-/** Accepts `08:00-18:00=1000000,…` in the environment, and a list in a file. */
+/** A list of bandwidth limits by time of day, in bytes per second: `08:00-18:00=1000000,…`. */
 const periodsSchema = listOf(
   z.string().transform((text, context) => {
     const period = parseBandwidthPeriod(text);

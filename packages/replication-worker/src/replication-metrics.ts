@@ -4,7 +4,7 @@ import type { Registry } from 'prom-client';
 
 export type ReplicationMetrics = ReturnType<typeof createReplicationMetrics>;
 
-/** Registers the replication metrics. `inFlight` returns each stream's running copies. */
+/** Registers the replication metrics. `inFlight` returns counts of running copies to be summed. */
 export function createReplicationMetrics(registry: Registry, inFlight: () => readonly number[]) {
   new Gauge({
     name: 'azimuth_replication_copies_in_flight',

@@ -56,7 +56,7 @@ export interface StreamContext {
   /** Limits the body memory, in bytes, of all streams together. */
   readonly memory: FairSemaphore;
   readonly copies: FairSemaphore;
-  /** Maximum concurrent copies of one stream, across all replication workers. */
+  /** Maximum concurrent copies from one bucket to one destination, across all workers. */
   readonly copiesMax: number;
   readonly metrics: ReplicationMetrics;
   readonly clock: Clock;
@@ -68,14 +68,14 @@ export interface StreamContext {
  * Replicates a bucket's versions to one destination, until `close`. Replication workers partition a
  * stream by index group. A key has one index group, so its versions keep their order.
  *
- * S1 The stored position never passes an unhandled event, so the next owner loses nothing. Two
- *    owners of the same stream only duplicate work.
+ * S1 The stored event log position never passes an unhandled event, so a worker that takes over
+ *    loses nothing. Two workers on the same partition only duplicate work.
  * S2 After a temporary failure, the version stays PENDING and is retried indefinitely (R-10).
  * S3 When an operator must fix the destination, the queued versions become FAILED with the reason.
  *    They stay queued, and are copied when the destination accepts copies again.
- * S4 A version that is rejected again after that leaves the queue as FAILED. The rejection was
- *    about that version, which must not block the others.
- * S5 Versions that FAILED as future-dated are retried once the destination accepts their dates.
+ * S4 A version that the fixed destination still rejects leaves the queue as FAILED, so that it does
+ *    not block the others.
+ * S5 Versions rejected as dated ahead of the destination's clock are retried once it accepts them.
  */
 export class ReplicationStream {
   readonly #source: StreamSource;
@@ -86,20 +86,23 @@ export class ReplicationStream {
   readonly #cursors = new Map<string, EventCursor>();
   readonly #stored = new Map<string, number>();
   readonly #queue = new CopyQueue(EVENTS_MAX);
-  /** The fraction of all index groups that this process handles for the stream. */
+  /** The fraction of the index groups whose changes this process replicates. */
   readonly #share: number;
   readonly #window: CongestionWindow;
   readonly #queueShrunk = new Wakeup();
   readonly #running = new Set<Promise<void>>();
-  /** Copies once rejected with a bucket-level error. If it recurs, only that version fails (S4). */
+  /**
+   * Copies rejected once, which we blamed on the destination bucket. If one is rejected again after
+   * the bucket works, that version alone fails (S4).
+   */
   readonly #refused = new WeakSet<CopyTask>();
-  /** Number of pending backoff timers (S2). A deadline would not do: timers can fire early. */
+  /** Number of running backoff timers. No copy starts until all of them have fired (S2). */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
   #obstacle: string | null = null;
   /** Copy tasks that wait until the destination is fixed. */
   #parked: CopyTask[] = [];
-  /** How often the destination was probed since the last copy. */
+  /** Number of health checks of the destination since a version was last copied to it. */
   #probes = 0;
   /** Checkpoint state. `outdated`: the queue has changed since the last checkpoint began. */
   #progress: 'stored' | 'storing' | 'outdated' = 'stored';
@@ -145,8 +148,8 @@ export class ReplicationStream {
   /**
    * Runs until `close`.
    *
-   * @param retriesFailed true to try all FAILED versions again
-   * @throws StoreError NOT_FOUND when somebody has removed the consumer: begin again
+   * @param retriesFailed true to resend all versions whose replication status is FAILED
+   * @throws StoreError NOT_FOUND if the stream's event log cursor was deleted; start a new stream
    */
   async run({ retriesFailed }: { readonly retriesFailed: boolean }): Promise<void> {
     try {
@@ -167,8 +170,9 @@ export class ReplicationStream {
   }
 
   /**
-   * Opens the event logs, registering as their consumer if needed. A new consumer finds earlier
-   * versions by bucket scans, requested both before and after registering in case of a crash.
+   * Opens the event logs, registering as their consumer if needed. Versions older than the
+   * registration need a bucket scan. It is requested before registering, so that a crash cannot
+   * skip it, and again after, to cover versions written in between.
    */
   async #register(): Promise<void> {
     try {
@@ -227,7 +231,7 @@ export class ReplicationStream {
       this.#unpark(batch.events);
       this.#copyNext();
       if (batch.events.length > 0) {
-        // Checkpoint the event log position: events that need no copy advance it at once.
+        // Save our event log position, which has already moved past events that need no copy.
         this.#storeSoon();
         continue;
       }
@@ -255,7 +259,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Requeues versions that failed as future-dated. False while they would still be rejected. */
+  /** Requeues versions rejected as ahead of the destination's clock. False if they still are. */
   async #retryFutureDated(): Promise<boolean> {
     const { metadata, indexGroups } = this.#context;
     const { destination, signal } = this.#copying;
@@ -301,7 +305,7 @@ export class ReplicationStream {
       if (error instanceof DestinationError && error.scope === 'bucket') {
         this.#refused.add(task);
         this.#stopAt(error.reason);
-        // Requeue the task, so that its next attempt marks the version as FAILED.
+        // Replication is now stopped, so the requeued task will only mark its version as FAILED.
         this.#queue.postpone(task);
         this.#queue.resume(task);
       } else {
@@ -334,7 +338,7 @@ export class ReplicationStream {
     this.#storeSoon();
   }
 
-  /** Marks a version as FAILED, and parks its task until the destination is fixed (S3). */
+  /** Marks a version FAILED, and holds its task until the destination is fixed (invariant S3). */
   async #park(task: CopyTask, reason: string): Promise<void> {
     await markFailed(this.#copying, task, reason);
     this.#queue.postpone(task);
@@ -343,8 +347,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Resumes the tasks of these keys that wait for a broken destination. A retry request has reset
-   * their versions to PENDING, so they must run to be marked FAILED again.
+   * Reruns these keys' tasks, although the destination is still broken. A retry request resets a
+   * version's status from FAILED to PENDING, which would hide the failure until the task runs.
    */
   #unpark(events: readonly { readonly key: string }[]): void {
     if (this.#parked.length === 0) return;
@@ -370,7 +374,6 @@ export class ReplicationStream {
     this.#after(backoffMs(task.attempts, RETRY, random), () => this.#queue.resume(task));
   }
 
-  /** Runs `action` after a pause, and then begins copies that may run. */
   #after(delayMs: number, action: () => void): void {
     this.#context.clock.sleep(delayMs, this.#signal).then(
       () => {
@@ -420,7 +423,8 @@ export class ReplicationStream {
     this.#progress = 'outdated';
     if (!isIdle) return;
     this.#storeUntilCurrent().catch((error: unknown) => {
-      // NOT_FOUND means that the consumer was removed, which the event log watch also detects.
+      // NOT_FOUND: our event log subscription was removed. The loop that reads events sees that
+      // too.
       if (!hasCode(error, 'NOT_FOUND')) throw error;
     });
   }
@@ -439,8 +443,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Returns the time before which all writes have reached the destination. It is sent with each
-   * replica. If it lies in the future it is reset to 0, or the destination would reject them all.
+   * Returns the time before which all writes have reached the destination. Each replication request
+   * carries it. The destination rejects requests with a future time, so such a time is reset to 0.
    */
   #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
     const nowMs = Math.floor(this.#context.clock.wallMs());
@@ -451,7 +455,7 @@ export class ReplicationStream {
 
   async #advanceRecoveryPoint(): Promise<void> {
     const { metadata, indexGroups, clock } = this.#context;
-    // Every worker of this stream queries all index groups, so the more workers, the less often.
+    // Poll less often the more workers share the stream, because each queries all index groups.
     if (clock.monotonicMs() < this.#nextBacklogMs) return;
     this.#nextBacklogMs = clock.monotonicMs() + PROGRESS_MS / this.#share - PROGRESS_MS;
     const bucket = { ...this.#source, indexGroups };
@@ -462,8 +466,8 @@ export class ReplicationStream {
   }
 
   /**
-   * Reads the start time of the last scan that resends lost replicas. Each replicated version
-   * carries this time, so that the destination discards the recovery points reported before it.
+   * Reads when we last began to resend versions that the destination had lost. This time is sent
+   * with each version, to revoke our earlier claims of how far replication was complete.
    */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;

@@ -21,7 +21,7 @@ import type { WantedStream } from './wanted-streams';
 
 /** Interval of the sweep for event consumers whose replication rules were deleted. */
 const SWEEP_MS = 60_000;
-/** Minimum work partitions, so that every worker gets some. Each costs an event log watch. */
+/** Replication work is hashed into at least this many partitions, to spread it over the workers. */
 const PARTITIONS_MIN = 128;
 
 export interface WorkerContext
@@ -34,12 +34,12 @@ export interface WorkerContext
 interface RunningStream {
   readonly wanted: WantedStream;
   readonly stream: ReplicationStream;
-  /** The event log watches of all index groups when the stream started. */
+  /** The event log watchers, one per index group, with which `stream` was started. */
   readonly logs: StreamContext['logs'];
   readonly groups: readonly string[];
 }
 
-/** Runs the replication streams that this process owns, as rules, targets and workers change. */
+/** Runs this process's share of bucket replication, as rules, destinations and workers change. */
 export class ReplicationWorker {
   readonly #context: WorkerContext;
   readonly #signal: AbortSignal;
@@ -50,7 +50,6 @@ export class ReplicationWorker {
   readonly #changed = new Set<string>();
   readonly #wanted: () => ReadonlyMap<string, WantedStream>;
 
-  /** @param signal stops the replication worker */
   constructor(context: WorkerContext, signal: AbortSignal) {
     this.#context = context;
     this.#signal = signal;
@@ -66,7 +65,7 @@ export class ReplicationWorker {
     );
   }
 
-  /** How many copies each stream sends now. */
+  /** The number of versions being replicated now, for each pair of bucket and destination. */
   inFlight(): readonly number[] {
     return [...this.#running.values()].map(({ stream }) => stream.inFlight);
   }
@@ -100,7 +99,7 @@ export class ReplicationWorker {
         name: 'replication',
         intervalMs: RENEW_INTERVAL_MS,
         wakesOnChange: true,
-        // Streams run until their rule changes, so do not limit them. Copies have their own limit.
+        // Each task runs until its replication rule changes, so a limit would starve other rules.
         slots: Infinity,
         partitions: () => this.#streams(share),
       };
@@ -129,7 +128,7 @@ export class ReplicationWorker {
     );
   }
 
-  /** Ends the streams whose rules or index groups have changed, and lists all that should run. */
+  /** Stops outdated bucket replication streams, and lists those that this worker should run. */
   #streams(share: WorkShare): readonly Partition[] {
     this.#watchLogs();
     const wanted = this.#wanted();
@@ -150,10 +149,10 @@ export class ReplicationWorker {
     }));
   }
 
-  /** Returns a function that lists the index groups for which this worker runs a given stream. */
+  /** Maps a replication stream to the index groups whose changes this worker copies for it. */
   #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
-    // With one index group, assign by stream id, so release 1.0.0 workers compute the same owner.
+    // With one index group, divide the work as release 1.0.0 does, so old and new workers agree.
     if (all.length === 1) return ({ id }) => (share.owns(id) ? all : []);
     const lanes = new Map<number, readonly string[]>();
     return ({ hash }) => {

@@ -9,8 +9,7 @@ import type { ReplicationConfig } from './replication-config';
 import type { WantedStream } from './wanted-streams';
 
 /**
- * Opens the destination of a stream with the credentials of its target. Without usable credentials,
- * it takes no copies until somebody sets the target.
+ * Opens a client for a replication destination. Without usable credentials, all its copies fail.
  */
 export function destinationOfTarget(
   { source: { bucketId, name }, target }: WantedStream,

@@ -29,8 +29,8 @@ interface ContentSources {
  * Opens a version's plaintext, which the destination encrypts with its own key. An SSE-C version
  * stays ciphertext, because only the client has its key.
  *
- * @throws DestinationError when the key is unusable or denied (R-23), or the copy would be less
- *   protected (R-8)
+ * @throws DestinationError when the key is unusable or denied (R-23), or a KMS-encrypted version
+ *   has no KMS key configured for its copy (R-8)
  */
 export async function openContent(
   request: ContentRequest,

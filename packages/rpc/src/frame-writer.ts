@@ -2,7 +2,7 @@ import type { Clock } from '@azimuth/common';
 
 import type { MessageWriter } from './transport';
 
-/** Most bytes in one message of frames. This is far below the limit of the transport. */
+/** Maximum total size of the frames batched into one RPC message. Far below the transport limit. */
 export const FRAMES_BYTES_MAX = 4 * 1024 * 1024;
 
 interface Frame {

@@ -23,7 +23,7 @@ export class HandshakeTimer {
     return this.#timeoutMs;
   }
 
-  /** Calls `abort` unless the returned function reports the end of the handshake in time. */
+  /** Calls `abort` on timeout. Returns a function to call when the handshake succeeds or fails. */
   start(abort: () => void): (isComplete: boolean) => void {
     const cancel = this.#clock.schedule(this.#timeoutMs, () => {
       this.#timeoutMs = Math.min(2 * this.#timeoutMs, TIMEOUT_MS_MAX);

@@ -22,7 +22,7 @@ export interface TlsMaterial {
   readonly caPem: Buffer;
   readonly certPem: Buffer;
   readonly keyPem: Buffer;
-  /** Maps a peer's advertised address to the one to dial. Kept here, as all connections use TLS. */
+  /** Maps a peer's advertised address to the one to dial. */
   readonly addressMap?: AddressMap;
 }
 

@@ -2,7 +2,7 @@
 /** Size limit of a message in either direction. Batches (`FRAMES_BYTES_MAX`) stay well below. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A first connection attempt fails when its TLS handshake takes longer. The peer may be frozen. */
+/** Initial timeout of a TLS handshake, which a frozen peer would never complete. */
 export const CONNECT_TIMEOUT_MS = 2_000;
 
 /**

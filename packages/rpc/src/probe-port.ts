@@ -7,7 +7,7 @@ import type { HostPort, NetworkContext } from '@azimuth/common';
  */
 export type PortState = 'responds' | 'refuses' | 'silent';
 
-/** A probe's timeout is split into this many timers, so a stall of this process costs only one. */
+/** A probe's timeout is this many consecutive timers, so one local stall cannot use it all up. */
 const WAIT_STEPS = 5;
 
 /**

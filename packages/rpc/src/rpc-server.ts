@@ -33,7 +33,6 @@ export interface Registration {
 export interface ServerCall<Response>
   extends MessageWriter<Response>, Pick<TransportCall, 'headers' | 'pause' | 'resume'> {
   readonly peer: PeerIdentity;
-  /** Ends the call with the status OK. */
   end(): void;
   /** Ends the call with an error. The client sees only INTERNAL unless it is a StoreError. */
   fail(error: unknown): void;
@@ -82,7 +81,7 @@ export async function startRpcServer(
   });
 }
 
-/** Connects a handler to the bytes of a call. */
+/** Runs `handler` for one RPC, decoding its requests and encoding its responses. */
 function serve(
   call: TransportCall,
   peer: PeerIdentity,

@@ -47,7 +47,7 @@ export function serveSession(
   const respond = (id: number, body: Buffer): void => {
     if (!isOver) responses.push({ id, body });
   };
-  // A handler that rejects has a bug. The caller learns that the remaining responses are lost.
+  // A handler that rejects has a bug. Fail the whole session, with all its pending requests.
   const fail = (error: unknown): void => {
     if (isOver) return;
     abandon();

@@ -50,11 +50,11 @@ export interface ChannelOptions extends HostPort {
   readonly checkPeer: (certificate: Certificate) => Error | undefined;
   /** The time between keepalive pings while a call is open. */
   readonly pingIntervalMs: number;
-  /** The handshake timer of a replaced channel, so that its backoff carries over. */
+  /** The previous channel's TLS handshake timeout, which doubles on expiry and must not reset. */
   readonly handshakeTimer?: HandshakeTimer;
 }
 
-/** A client's connection to one server. After a failed attempt, calls fail until one succeeds. */
+/** A client's connection to one server. If connecting fails, calls fail until it reconnects. */
 export interface Channel {
   readonly handshakeTimer: HandshakeTimer;
   /**

@@ -37,9 +37,9 @@ export interface NodeRuntime extends Host {
 }
 
 /**
- * Runs one node until `close`. `start` opens the parts of the role; see `startService`.
+ * Runs a node until `close`. `start` opens its role-specific components; see `startService`.
  *
- * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED without an identity; the errors of `start`
+ * @throws StoreError INVALID_ARGUMENT, UNAUTHENTICATED from loading TLS files; errors of `start`
  */
 export function runNode<Config extends NodeConfig, Started extends object>(
   role: Role,

@@ -23,7 +23,7 @@ import type { ServerConfig } from './server-config';
 import { readState } from './server-state';
 import type { KnownCluster } from './server-state';
 
-/** The names that a server uses in its data directory. `writeDurably` appends `.new`. */
+/** The names that a server uses in its data directory, including temporary `.new` files. */
 const RESERVED_NAME =
   /^(metadata|disk|history|declared-lost|cluster-secret|certificates\.sealed|server.*\.json)(\.new)?$/;
 
@@ -35,7 +35,7 @@ const identitySchema = z.object({
   region: z.string().optional(),
 });
 
-/** Credentials and addresses to administer a cluster. `rootKey` may not be the cluster's key. */
+/** Credentials and addresses to administer a cluster. `rootKey` is unverified and can be wrong. */
 export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadataPeers'> {
   readonly tls: TlsMaterial;
   readonly region?: string | undefined;
@@ -88,7 +88,7 @@ export function adminIdentityOf(
 }
 
 /**
- * Reads the file of `--config`: the settings of a server, or an admin identity with `tlsDirectory`.
+ * Reads the `--config` file: an admin client's settings if it has `tlsDirectory`, else a server's.
  *
  * @throws StoreError as `adminSettingsOf`; NOT_FOUND when that server has no cluster
  */
@@ -103,7 +103,7 @@ export function readAdminSettings(sources: ConfigSources, host: Host): AdminSett
   throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
 }
 
-/** Returns the `azimuth status` warning if all disks of the server in `data` were rolled back. */
+/** Returns a warning if all disks of the server in `data` were restored from old copies. */
 export function serverFaultsOf(files: FileSystem, data: string): string[] {
   if (readState(files, data)?.hasOldDisks !== true) return [];
   return [
@@ -113,8 +113,8 @@ export function serverFaultsOf(files: FileSystem, data: string): string[] {
 }
 
 /**
- * True for a path on a disk of the server in `data`, or among its files. Creating a directory there
- * can make the next startup fail. Symbolic links are not followed, because a disk may hang.
+ * True for a path on a server's disks, or among its own files in the directory `data`. Creating a
+ * directory there can break the next startup. Symlinks are not followed, as a disk may hang.
  */
 export function isReservedPath(files: FileSystem, data: string, path: string): boolean {
   const firstName = (parent: string): string => relative(parent, path).split(sep)[0] ?? '';
@@ -122,7 +122,7 @@ export function isReservedPath(files: FileSystem, data: string, path: string): b
   return RESERVED_NAME.test(firstName(data)) || disks.some((disk) => firstName(disk.path) !== '..');
 }
 
-/** The parts of a `NodeHost` that come from the identity of a node. */
+/** Returns a node's TLS credentials, and the server checks that its admin API uses. */
 export function hostIdentitiesOf(
   files: FileSystem,
   { tls, adminTls, data }: NodeIdentity,

@@ -5,13 +5,13 @@ import { hashOfRootKey } from './server-state';
 const POLL_MS = 50;
 
 /**
- * Once the server is ready, records the root key's hash and encrypts the stored cluster secret with
- * that key. A startup with a wrong key thus changes nothing, and the last good key still works.
+ * Records the root key's hash, and encrypts the stored cluster secret with that key. Waits until
+ * the server is ready first, so that a failed startup with a wrong key overwrites neither.
  */
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    // Check for shutdown only here, so that a server that became ready always records its root key.
+    // Abort only while waiting: a server that became ready must always record its root key.
     if (signal.aborted) return;
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }

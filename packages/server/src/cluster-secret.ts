@@ -47,8 +47,8 @@ export function createSecret(files: FileSystem, config: ServerConfig, random: Ra
 }
 
 /**
- * Encrypts the cluster secret in the data directory with the configured root key, which must be
- * verified. Returns false when no root key is configured, so the secret stays in plaintext.
+ * Encrypts the stored cluster secret with the configured root key. The caller must first verify
+ * that key. Returns false when no root key is configured, so the secret stays in plaintext.
  */
 export function encryptStoredSecret(files: FileSystem, config: ServerConfig): boolean {
   const stored = storedText(files, config.data);
@@ -60,9 +60,9 @@ export function encryptStoredSecret(files: FileSystem, config: ServerConfig): bo
 }
 
 /**
- * Rejects a plaintext cluster secret on disk, because the secret grants all rights. A server with
- * both the metadata and the gateway role is exempt.
- * @throws StoreError INVALID_ARGUMENT when any other server stores or would create one
+ * Rejects a plaintext cluster secret in the data directory, since a copy of that disk would grant
+ * all rights. A server with both the metadata and the gateway role only gets a warning, elsewhere.
+ * @throws StoreError INVALID_ARGUMENT when any other server stores or would create such a file
  */
 export function refuseExposedSecret(files: FileSystem, config: ServerConfig): void {
   const { data, roles, rootKey, clusterSecret } = config;
@@ -97,7 +97,7 @@ export function secretsOf(
 }
 
 /**
- * Derives the keys that the settings do not name, with HKDF (RFC 5869).
+ * Returns the cluster's keys. Those not configured are derived from its secret (HKDF, RFC 5869).
  *
  * @throws StoreError INVALID_ARGUMENT without a cluster secret, and for a secret or credentials
  *   that are easy to guess
@@ -139,7 +139,7 @@ function storedText(files: FileSystem, data: string): string | null {
     : null;
 }
 
-/** Stores the cluster secret, encrypted once per root key so that a rotation can roll back. */
+/** Stores the cluster secret encrypted with each root key, so a key rotation can be undone. */
 function writeSecret(files: FileSystem, { data, rootKey }: ServerConfig, secret: string): void {
   const copies = rootKey && splitRootKey(rootKey).map((key) => encryptText(key, FILE, secret));
   writeDurably(

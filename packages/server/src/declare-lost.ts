@@ -22,8 +22,8 @@ import {
 import type { ClusterMember, ServerState } from './server-state';
 
 /**
- * Lets a stopped server start without a lost directory, or with rolled-back metadata. Deletes no
- * data. Returns lines that tell the operator what was done.
+ * Accepts the loss of a directory, or a metadata rollback, so that a stopped server can start
+ * again. Deletes no data. Returns lines that tell the operator what was done.
  *
  * @param lost a disk, the metadata or data directory, or `history` to accept a metadata rollback
  * @throws StoreError INVALID_ARGUMENT; UNAVAILABLE while the server runs

@@ -1,4 +1,4 @@
-/** Reads a server's directories for `planStartup`, and writes the resulting state. */
+/** Inspects a server's directories at startup, and creates or updates its state file. */
 import { join } from 'node:path';
 
 import { invalidArgument } from '@azimuth/common';
@@ -19,7 +19,7 @@ import {
 } from './server-state';
 import type { FoundDirectories, StartupPlan } from './startup-plan';
 
-/** Reads the input of `planStartup`. @throws StoreError INVALID_ARGUMENT, as `readState` */
+/** Inspects the data directory and disks. @throws StoreError INVALID_ARGUMENT, as `readState` */
 export function readDirectories(
   files: FileSystem,
   config: ServerConfig,

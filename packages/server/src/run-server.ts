@@ -34,7 +34,7 @@ import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
-  /** The S3 URL. Like region and credentials, it is empty for a node run by `azimuth ROLE`. */
+  /** The S3 URL. It, the region and the keys are empty if started as one role (`azimuth ROLE`). */
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;

@@ -12,7 +12,7 @@ import { ROLES } from './roles';
 import type { ServerConfig } from './server-config';
 import type { StateFile } from './server-state';
 
-/** Certificate renewal period, applied at startup. Certificates are valid for over two years. */
+/** Startup renews certificates once per period of this length. They last over two years. */
 const RENEWAL_MS = 30 * 86_400_000;
 const FILE = 'certificates.sealed';
 
@@ -20,7 +20,7 @@ const FILE = 'certificates.sealed';
 export interface Certificates {
   /** The cache key: the identities, CA seeds and renewal period that the certificates are for. */
   readonly issuedFor: string;
-  /** The time of issue. Release 1.0 did not store it, and did not backdate its certificates. */
+  /** The time of issue. Absent in a cache from release 1.0, whose certificates are reissued. */
   readonly issuedMs?: number;
   readonly pems: readonly (readonly [Role, ca: string, certificate: string, key: string])[];
   /** The HMAC of the gateway's root credentials; null without a gateway. */
@@ -29,7 +29,7 @@ export interface Certificates {
 
 export type Issue = (identity: PeerIdentity) => Promise<TlsMaterial>;
 
-/** Returns a function that issues certificates which all servers with the secret trust. */
+/** Returns a function that issues TLS certificates which all servers of the cluster trust. */
 export async function openIssuer(
   { authoritySeeds }: Pick<ClusterKeys, 'authoritySeeds'>,
   { rpc, clock }: Pick<Host, 'rpc' | 'clock'>,
@@ -65,13 +65,13 @@ export class ServerCertificates {
     this.#context = context;
   }
 
-  /** The certificates, read from the file before the first `refresh`. @throws UNAUTHENTICATED */
+  /** The certificates in memory, or from disk if `refresh` has not run. @throws UNAUTHENTICATED */
   get current(): Certificates {
     const { files, config, keys } = this.#context;
     return this.#current ?? requireCertificates(files, config.data, keys);
   }
 
-  /** Issues new certificates if an identity has changed or their renewal is due. */
+  /** Reissues the certificates if the names in them have changed or their renewal is due. */
   async refresh(): Promise<void> {
     this.#current = await ensureCertificates(this.#context);
   }

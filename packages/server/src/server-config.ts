@@ -60,11 +60,11 @@ export const serverConfigSchema = z.object({
     .optional(),
   /** The zone that the platform reports for this machine; empty when it reports none. */
   topologyZone: z.string().default(''),
-  /** Other servers, each with its S3 port. Later starts use it only to find servers that moved. */
+  /** Servers to join, each with its S3 port. Once joined, used only to find servers that moved. */
   join: listOf(address).default([]),
   /**
-   * Secrets that admit a server. The first issues its certificates; the others are trusted too.
-   * Default: the file `cluster-secret` in `data`.
+   * Secrets that admit a server. This server's certificates derive from the first; peers may use
+   * any. Default: the file `cluster-secret` in `data`.
    */
   clusterSecret: redacted(
     listOf(secretSchema.pipe(z.string().min(32, 'at least 32 random characters'))).default([]),

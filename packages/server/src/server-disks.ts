@@ -71,14 +71,15 @@ export function withUnmounted(
 ): ServerDisks {
   const { found, unread } = disks;
   if (kept?.cluster == null) return disks;
-  // Let startup fail if no disk and no peer is left that could reveal a metadata rollback.
+  // Only a disk or a peer can reveal that our metadata was restored from an old copy. With neither,
+  // leave the disks counted as missing, which fails the startup.
   if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
   const vacant = paths
     .map((path) => resolve(path))
     .filter((path) => !found.some((disk) => disk.path === path));
   const missing = missingDisks(kept.disks, found).map(({ path }) => path);
-  // If each missing disk's recorded path is empty, only those paths are unmounted. Otherwise disks
-  // have changed paths, so treat every empty directory as unmounted.
+  // If no disk is found at any missing disk's last known path, report those paths as unmounted.
+  // Otherwise the mount points have changed, so report every path without a disk.
   const isInPlace =
     new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
   const error = new StoreError('UNAVAILABLE', {
@@ -100,7 +101,7 @@ export function missingDisks(
  * Checks that the server has all its disks and no others. Disks are identified by id, so they may
  * swap paths. An unreadable disk counts as down, not as missing. Pure.
  *
- * @throws StoreError INVALID_ARGUMENT with the directory
+ * @throws StoreError INVALID_ARGUMENT that names the path of the missing or foreign disk
  */
 export function requireOwnDisks(
   { data, join: servers }: Pick<ServerConfig, 'data' | 'join'>,

@@ -25,13 +25,12 @@ const LISTEN_MS = 1_200;
 const REJOIN_TIMEOUT_MS = 5_000;
 const REJOIN_PAUSE_MS = 500;
 
-/** Runs a cluster member's roles. Restarts them after a recovery, a rollback or a peer's move. */
+/** Runs a server's services. Restarts them if its metadata is stale or a peer changes address. */
 export class ServerRoles {
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
   readonly #contacts: ServerContacts;
   readonly #histories: HistoryFiles;
-  /** Aborts when the running roles must stop. */
   #run = new AbortController();
   #staleness: Staleness | null = null;
 
@@ -48,7 +47,8 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
-      // Another cluster expects its server here. Persist that, as it may not contact us again.
+      // This server bootstrapped a new cluster, although an existing one lists it as a member.
+      // Persist that to block later startups, since the existing one may not contact us again.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
     // Restart the roles after a disaster recovery, to drop state from the discarded log entries.
@@ -58,7 +58,7 @@ export class ServerRoles {
   /**
    * Starts all configured roles.
    *
-   * @param isNewSecret true when no other server can have this server's cluster secret
+   * @param isNewSecret true if the cluster secret is new, so there are no former peers to wait for
    * @throws StoreError ALREADY_EXISTS when a clone of this server runs; the errors of the roles
    */
   async start(isNewSecret = false): Promise<void> {
@@ -74,8 +74,8 @@ export class ServerRoles {
     // `LISTEN_MS` to hear from former peers before it starts the roles that acknowledge writes or
     // delete shards.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Starting roles blocks this thread, so delay registering with the cluster until they run. A
-    // sole voter has no peers to keep waiting, and roles in worker processes do not block it.
+    // Starting roles blocks this thread, so delay registering: peers would send requests and have
+    // to wait. This is unnecessary without peers, or if the roles run in worker processes.
     nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
     await this.#contacts.handshakeIfSoleVoter();
@@ -90,7 +90,7 @@ export class ServerRoles {
     if (!signal.aborted) nodes.waitsFor = null;
   }
 
-  /** Stops the roles. Persists the Raft position in parallel, so a hung disk cannot delay them. */
+  /** Stops the roles, and meanwhile saves the newest metadata log position seen to the disks. */
   async stop(): Promise<void> {
     const { nodes } = this.#context;
     await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
@@ -188,8 +188,8 @@ export class ServerRoles {
       await client.close();
     }
     context.nodes.local.seen.advance(newerView.seen.current);
-    // Persist the newest known log position before the quarantine. After a crash in between, the
-    // next startup then still detects that the local replica is stale.
+    // Persist the cluster's newest known log position before moving the stale replica aside, so
+    // that a restart after a crash in between still detects that the replica is stale.
     await this.#histories.replace(newerView.seen.current);
     quarantineReplica(context, 'none');
     return true;

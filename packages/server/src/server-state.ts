@@ -30,7 +30,7 @@ const clusterSchema = z.object({
 const stateSchema = z.object({
   name: z.string(),
   zone: z.string(),
-  /** The metadata node id: the name plus a random suffix, so no id stands for two Raft logs. */
+  /** The metadata node id: the server name plus a random suffix that is new for each Raft log. */
   metadataId: z.string(),
   /**
    * This server's metadata membership. `founding` (an initial member) and `joining` become `voter`
@@ -39,7 +39,7 @@ const stateSchema = z.object({
   membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
   /** The metadata nodes that host index groups, but do not vote in the root Raft group. */
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
-  /** True from the metadata node's first startup until its replica is quarantined. */
+  /** True from the metadata node's first startup until its Raft data is moved aside as stale. */
   hasReplica: z.boolean(),
   /** The state machine version of all metadata nodes. A build below it must not start. */
   applyVersion: z.number().optional(),
@@ -51,7 +51,7 @@ const stateSchema = z.object({
   cluster: clusterSchema.nullable(),
   /** Comma-separated hashes of the last verified root keys. Startup needs one of these keys. */
   rootKeyHash: z.string(),
-  /** Evidence that this server bootstrapped a second cluster. Blocks startup until cleared. */
+  /** Evidence that this server created a new cluster though it belongs to one. Blocks startup. */
   secondCluster: z.string().optional(),
   /** True if all disks of a single-server cluster reverted to an older state. `status` warns. */
   hasOldDisks: z.boolean().optional(),
@@ -78,7 +78,7 @@ export function secondClusterHint(data: string): string {
   );
 }
 
-/** The voters and the index hosts, as this server last saw them. */
+/** The metadata nodes of all Raft groups, as this server last saw them. */
 export function knownMetadataNodes({ cluster, indexHosts = [] }: ServerState): MetadataPeer[] {
   return [...(cluster?.metadataPeers ?? []), ...indexHosts];
 }
@@ -89,7 +89,7 @@ export function hashOfRootKey(rootKey: Buffer): string {
     .join();
 }
 
-/** The state of a server that has given up its replica. Its next replica needs a new id. */
+/** Returns the server's state after it drops its metadata replica, with a new Raft node id. */
 export function withoutReplica(state: ServerState, random: Random): ServerState {
   const metadataId = newMetadataId(state.name, random);
   return { ...state, metadataId, membership: 'none', hasReplica: false, isRecovering: undefined };

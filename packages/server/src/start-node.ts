@@ -38,7 +38,7 @@ export function startNode(context: ServerContext, role: NodeRole): Promise<void>
   );
 }
 
-/** The settings of a node: its section, and the values that only the server can know. */
+/** A node's settings: those configured for its role, plus this server's identity and peers. */
 function settingsOf(context: ServerContext, role: NodeRole): ConfigSources {
   const { settings, config, keys, state } = context;
   const self = ownPeer(context);

@@ -1,4 +1,4 @@
-/** The entry of the npm package `@azimuth/server`. It imports only Node, also for its types. */
+/** Entry point of the npm package `@azimuth/server`. Imports code and types only from `node:*`. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ export interface TestServerOptions {
   /** The S3 port. The server also uses the next five. Default: free ports. */
   readonly port?: number;
   readonly region?: string;
-  /** The root credentials, of at least 8 and 16 characters. Default: random. */
+  /** The root access key (8+ characters) and secret key (16+ characters). Default: random. */
   readonly accessKey?: string;
   readonly secretKey?: string;
   /** Buckets that exist when the server is ready. */

@@ -17,7 +17,7 @@ import type { ServerState } from './server-state';
 export interface FoundDirectories {
   /** The content of `server.json`; null without that file. */
   readonly state: ServerState | null;
-  /** True when an operator has confirmed that the empty data directory is no missing mount. */
+  /** True when an operator has confirmed that the data directory is lost, not just unmounted. */
   readonly isDeclaredLost: boolean;
   readonly replica: FoundReplica;
   readonly disks: ServerDisks;

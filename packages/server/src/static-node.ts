@@ -1,7 +1,7 @@
 /**
  * A static node is a server with one role and no data directory, as `azimuth ROLE` of release 1.0
- * ran it. Its settings name its identity, certificate, ports and peers. It has neither the cluster
- * secret nor an admin certificate, so it cannot join or follow the membership.
+ * ran it. Its identity, certificate, ports and peers are fixed by its settings. It lacks the
+ * credentials to join a cluster by itself or to track membership changes.
  */
 import {
   listOf,
@@ -26,7 +26,7 @@ const rolesSchema = z.object({
   roles: listOf(z.enum(ROLES)).refine(({ length }) => length === 1, 'a static node has one role'),
 });
 
-/** A settings file that names the files of several static nodes, which share one process. */
+/** A settings file that runs several nodes in one process, each with its own settings file. */
 const listSchema = z.object({
   nodes: z.array(z.object({ role: z.enum(ROLES), config: z.string().min(1) })).optional(),
 });
@@ -38,19 +38,22 @@ interface StaticNode {
   readonly sources: ConfigSources;
 }
 
-/** True when the settings have `nodeId` or `nodes` instead of `data`, or when `data` is null. */
+/** True if the settings name nodes explicitly (`nodeId`, `nodes`) or disable the data directory. */
 export function isStaticNode(sources: ConfigSources, host: Host): boolean {
   if (listedNodes(sources, host) !== undefined) return true;
   const { data, nodeId } = parseConfig(kindSchema, sources, host.files);
   return data === null || (data === undefined && nodeId !== undefined);
 }
 
-/** The role of a node configured by `nodeId`, not `data`. @throws StoreError INVALID_ARGUMENT */
+/** Returns the first role in a node's settings. @throws StoreError INVALID_ARGUMENT */
 export function staticRoleOf(sources: ConfigSources, host: Host): NodeRole {
   return required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
 }
 
-/** Starts one static node, or those of a list. @throws StoreError INVALID_ARGUMENT, role errors */
+/**
+ * Starts the nodes that the setting `nodeId` or `nodes` defines.
+ * @throws StoreError INVALID_ARGUMENT, or a node's startup error
+ */
 export function startStaticNodes(sources: ConfigSources, host: Host) {
   const listed = listedNodes(sources, host);
   const nodes = new NodeSet(host);

@@ -27,10 +27,10 @@ export interface Run<Target extends Deployment = Deployment> {
   shared<State>(type: new (run: Run) => State): State;
 }
 
-/** Something that a client, an operator or the environment does. Steps run concurrently. */
+/** Something that a client, an operator or the environment does. Actions may overlap in time. */
 export interface Action<Target extends Deployment = Deployment> {
   readonly name: string;
-  /** The action's frequency relative to the others of its `Participant`. Each seed varies it. */
+  /** The action's base frequency, relative to the other actions of its `Participant`. */
   readonly weight: number;
   /** The mutating admin operations that the action calls. */
   readonly operations?: readonly string[];
@@ -43,22 +43,21 @@ export interface Action<Target extends Deployment = Deployment> {
   run(run: Run<Target>, random: Random): Promise<void>;
 }
 
-/** A source of actions: clients, operator or faults. All finish a phase before the next begins. */
+/** A source of simulated actions: the clients, the operator or the fault injector. */
 export interface Participant<Target extends Deployment = Deployment> {
   readonly actions: readonly Action<Target>[];
-  /** The mean time between the participant's steps during a busy period. */
+  /** The mean time between two of its `actions`, outside the simulation's idle periods. */
   readonly meanGapMs: number;
   /** Prepares the run before the first step, once all servers are ready. */
   setUp?(run: Run<Target>, random: Random): Promise<void>;
   /** After the last step has ended: brings the cluster back to health. */
   recover?(run: Run<Target>): Promise<void>;
-  /** Checks the final state, and then deletes what it has stored. */
+  /** Checks the cluster's final state, and then deletes the data that this participant stored. */
   verify?(run: Run<Target>): Promise<void>;
-  /** Checks that the data deleted by `verify` has left nothing behind. */
+  /** Checks for leaked data, after the `verify` phase has deleted everything that was stored. */
   audit?(run: Run<Target>): Promise<void>;
 }
 
-/** One entry of a schedule. */
 export interface Step {
   /** When the step begins, relative to the end of the setup. */
   readonly atMs: number;

@@ -49,7 +49,7 @@ export class Disruptions {
     };
   }
 
-  /** Runs `work` with the exclusive right to disrupt a region. Skips it if already reserved. */
+  /** Runs `work` with the exclusive right to disrupt a region, unless another task has it. */
   async reserve(region: Region, work: () => Promise<void>): Promise<void> {
     if (this.#reserved.has(region)) return;
     this.#reserved.add(region);
@@ -82,12 +82,12 @@ export class Disruptions {
     );
   }
 
-  /** False when the run allows only tolerable faults, and losing `servers` is never tolerable. */
+  /** False if disrupting `servers` alone would hit more zones than this run allows at once. */
   canEverAllow(region: Region, servers: readonly Server[]): boolean {
     return !this.#staysWithinPromise || tolerates(region, servers);
   }
 
-  /** Like `allows`, but for a caller that holds the exclusive right to disrupt the region. */
+  /** True if the region tolerates this fault on `servers` on top of its current faults. */
   fits(region: Region, effect: Effect, servers: readonly Server[]): boolean {
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));

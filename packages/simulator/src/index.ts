@@ -1,4 +1,4 @@
-/** The parts of the simulated host for unit tests. This entry does not load the server. */
+/** Exports the simulated file system and key-value store to unit tests, without the server code. */
 export { MachineFiles } from './host/files/machine-files';
 export { SimulatedFiles } from './host/files/simulated-files';
 export type { CallingProcess } from './host/files/system-calls';

@@ -17,7 +17,7 @@ export interface Plan {
   readonly steps: readonly Step[];
 }
 
-/** A time in which steps begin. Only background jobs and lasting faults run between two periods. */
+/** A busy time span of a simulation. All planned steps start within such a span. */
 export interface Period {
   readonly fromMs: number;
   readonly toMs: number;
@@ -46,15 +46,12 @@ const SMALL_SIZES = {
   ownSegmentAboveBytes: [4_096, 65_536],
   inlineBytesKept: [0],
 };
-/** The minimum expected number of distinct actions that a seed enables per participant. */
+/** On average, a run enables at least this many kinds each of client, operator and fault action. */
 const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.15;
-/**
- * The fraction of short runs with two bursts of activity instead of one. It is low, so that a CPU
- * hour tries many different subsets of the actions.
- */
+/** The fraction of short runs with two bursts of activity instead of one. */
 const TWO_PERIODS_SHARE = 0.15;
-/** The fraction of runs that span hours. Those are cheap with one server: it has no heartbeats. */
+/** The fraction of runs that simulate hours. A lone server has no heartbeats, so it is cheaper. */
 const LONG_SEEDS_SHARE = { singleServer: 0.1, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */

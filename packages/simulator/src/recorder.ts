@@ -57,7 +57,7 @@ export class Recorder {
     this.violate('safety', `${where} throws: ${summary}`, stack);
   };
 
-  /** A hash over `more` and all lines so far. */
+  /** Hashes the simulation's timeline so far, followed by `more`. */
   digest(more: string): string {
     return this.#hash.copy().update(more).digest('hex').slice(0, 16);
   }

@@ -33,7 +33,6 @@ export interface DiskWiring extends Omit<NodeRuntime, 'local' | 'registry' | 'on
 /** Open disks that serve their shards: in this process, or spread over workers. */
 export interface DiskGroup extends Service {
   readonly bulkPort: number;
-  /** The disks that have opened. */
   disks(): readonly DiskReport[];
   readonly calls: DiskCalls;
   readonly registry: Registry;
@@ -49,9 +48,9 @@ const OPEN_WAIT_MS = 10_000;
 const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
 
 /**
- * Opens `diskPaths` concurrently in this process, and continues without disks that fail or hang.
+ * Opens `diskPaths` concurrently in this process. Skips a known disk that fails or hangs.
  *
- * @throws StoreError for a disk of another owner or process, and for a new one that does not open
+ * @throws StoreError if a new disk does not open, or any disk belongs to another owner or process
  */
 export function openDiskGroup(settings: StorageConfig, wiring: DiskWiring) {
   const { nodeHost, secret, random, logger } = wiring;

@@ -12,11 +12,10 @@ const REASONS = {
   space: 'shard index had run out of space or descriptors; opening the disk again',
 };
 
-/** The id and statistics of a disk that has opened at least once. */
 export interface DiskReport {
   readonly path: string;
   readonly diskId: DiskId;
-  /** Changes each time the disk is opened, because its index may have been rebuilt. */
+  /** A random id that changes each time the disk is opened. */
   readonly openingId: string;
   readonly statistics: Omit<ShardStoreStatistics, 'state'> & {
     readonly state: Exclude<DiskState, 'lost'>;

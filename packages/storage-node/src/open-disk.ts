@@ -72,7 +72,7 @@ export function openDisk(path: string, parts: DiskParts, opening: Opening): Prom
     const store = await openStoreOf(options, starts, () => metrics.onIndexDiscarded(diskId));
     // On an I/O error, assume that the disk is still mounted, so that it stays open.
     const isPresent = () => isMounted(limitedDisk(plain, queue), diskId).catch(() => true);
-    // Skip the checkpoint if the disk was unmounted: its path may lead to another disk now.
+    // Write no index checkpoint if the disk was unmounted: its path may be another disk's now.
     onClose(async () => store.close(await isPresent()));
     const limits = {
       periodMs: settings.scrubPeriodMs,
@@ -137,7 +137,8 @@ function startJobs(
   let isCounted = true;
   const maintain = async (): Promise<void> => {
     await store.maintain();
-    // A corrupt index may crash the process. Reset the crash count only once it is fully read.
+    // Repeated crashes trigger a rebuild of the shard index, in case reading a corrupt part caused
+    // them. So reset the crash count only after the whole index has been read.
     if (isCounted && store.isAudited) void starts.resetWhenStable();
     isCounted &&= !store.isAudited;
   };

@@ -31,7 +31,10 @@ export const storageConfigSchema = z.object({
     (value) => (typeof value === 'string' ? value.split(',') : value),
     z.array(z.string().min(1)).min(1),
   ),
-  /** Those of `diskPaths` that are never formatted. A server sets it to the disks it has seen. */
+  /**
+   * The `diskPaths` that were in use before. They are never formatted, as an empty one may just be
+   * unmounted.
+   */
   usedDiskPaths: z.array(z.string()).default([]),
   /** By path, how many of `diskPaths` share its file system. The node sets it at startup. */
   diskSharers: z.record(z.string(), z.number().int().min(1)).default({}),
@@ -44,7 +47,7 @@ export const storageConfigSchema = z.object({
   lowSpaceBytes: bytes.nullable().default(null),
   /** Uses at most this many bytes of each disk. Default: the whole disk. */
   diskCapacityBytes: bytes.min(1).nullable().default(null),
-  /** Shared segments are sealed at this size. */
+  /** A segment file that holds many small shards is closed for writes at this size. */
   segmentBytesMax: bytes.min(MIB).default(128 * MIB),
   /** Larger shards get their own segment file. Default: 1 MiB plus space for encryption tags. */
   ownSegmentAboveBytes: bytes
@@ -69,13 +72,13 @@ export const storageConfigSchema = z.object({
    * Under client load the limit falls to a tenth.
    */
   repairBytesPerSecond: bytes.min(MIB).default(128 * MIB),
-  /** Limit for the requests and rebuild windows of repair on this node. */
+  /** Limit for repair operations on this node: each request or rebuilt byte range counts as one. */
   repairOperationsPerSecond: bytes.min(1).default(1_000),
-  /** Memory for shards that this node rebuilds, or sums up for another node, at the same time. */
+  /** Buffer memory for rebuilding shards, including partial results computed for other nodes. */
   repairArenaBytes: bytes.min(16 * MIB).default(64 * MIB),
   /**
-   * Interval, in rebuilt bytes, between two cross-checks. Each cross-check decodes one page a
-   * second time. This adds less than one percent of traffic.
+   * Each time repair has rebuilt this many bytes, it verifies one page by decoding it again from
+   * the source shards. This adds less than one percent of traffic.
    */
   repairCrossCheckEveryBytes: bytes.min(MIB).default(32 * MIB),
 });

@@ -32,7 +32,7 @@ export type DevCluster = Readonly<ReturnType<typeof describeCluster>>;
 export interface DevClusterStart {
   /** The cluster's directory. Default: a new one, which `stop` removes. */
   readonly directory?: string;
-  /** The program of another build. Default: `PROGRAM`. */
+  /** Path of the `azimuth` script to run. Default: the one built in this repository. */
   readonly program?: string;
   /** The S3 port. Default: a free one. */
   readonly port?: number;
@@ -88,7 +88,7 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
     secretKey,
     gateways,
     processes: () => read().processes,
-    /** The nodes that are alive now, also those inside a server. */
+    /** The running nodes, including those that share a server process. */
     nodes: () => liveNodes(read()),
     zone: actOn('zone'),
     node: actOn('node'),
@@ -99,10 +99,7 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
       JSON.parse(await azimuth('explain', `s3://${bucket}/${key}`, '--json')) as Explanation,
     /** The directory of a server, or of a storage node, whose disk is the subdirectory `disk-1`. */
     nodeDirectory: (nodeId: string) => join(directory, region, nodeId),
-    /**
-     * Resolves when no shard is missing, no placement group is degraded and no blob waits for
-     * re-striping. Rejects after `timeoutMs` with the last status.
-     */
+    /** Resolves when all data has full redundancy. Rejects after `timeoutMs` with the status. */
     waitUntilProtected: (timeoutMs: number) => waitUntilProtected(directory, timeoutMs),
     /** Kills the launcher and all processes at once with `kill -9`. Keeps the directory. */
     killEverything: async (): Promise<void> => {
@@ -135,7 +132,7 @@ async function waitReady(
     }
     try {
       const { ready, launcherPid } = readClusterDocument(directory);
-      // After a `kill -9`, the file of the previous run still exists.
+      // Compare pids, because a killed earlier run may have left its cluster document behind.
       return ready && launcherPid === launcher.pid;
     } catch {
       return false;

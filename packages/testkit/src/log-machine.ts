@@ -34,7 +34,7 @@ export class LogMachine extends MachineFiles {
     return new LogDisk(this.files(), directory);
   }
 
-  /** The files of the current process. */
+  /** Returns the file system as seen by the simulated process that now runs on this machine. */
   files(): TestFiles {
     const files = new TestFiles(this, this.#process);
     files.intercept = this.intercept;

@@ -38,7 +38,6 @@ export interface MemoryMetadataOptions {
   readonly settings: ClusterSettings;
   readonly clock: Clock;
   readonly random: Random;
-  /** Receives each entry that a Raft group has applied. */
   readonly onApplied?: (applied: AppliedEntry) => void;
 }
 

@@ -15,8 +15,8 @@ const POLL_MS = 20;
 const WORKERS = process.env['AZIMUTH_WORKERS'] ?? '1';
 
 /**
- * An `azimuth server` on loopback, which exits with this process at the latest. Needs a build. It
- * runs without workers, unless `AZIMUTH_WORKERS` is set for it or for the test.
+ * Runs the compiled `azimuth server` on loopback, as a child that never outlives this process. It
+ * forks no worker processes unless `AZIMUTH_WORKERS` is set.
  */
 export class ServerProcess {
   readonly data: string;

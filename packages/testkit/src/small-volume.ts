@@ -16,7 +16,7 @@ const FILLER_NAME = 'filler';
 
 /** A separate small file system that tests can fill. */
 export interface SmallVolume {
-  /** Writes a file, like another program, until only `freeBytes` are left. Default: 0. */
+  /** Writes a filler file until only `freeBytes` are left. Default: 0. */
   fill(freeBytes?: number): void;
   /** Removes the file that `fill` wrote. */
   clear(): void;

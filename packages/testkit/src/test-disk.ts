@@ -13,7 +13,7 @@ export interface DiskFault {
   readonly atOperation: number;
   /** After a `crash`, all later operations fail too, until `powerLoss` or `kill`. */
   readonly kind: 'crash' | 'EIO' | 'EROFS' | 'ENOSPC' | 'EMFILE' | 'ENOMEM';
-  /** Counts only operations of this kind. Default: all. */
+  /** If set, `atOperation` counts only operations of this kind. */
   readonly of?: FileOperation;
 }
 
@@ -37,7 +37,7 @@ export class TestDisk extends Disk {
     machine.volumeOf(ROOT).inject((operation) => this.#faultOf(operation));
   }
 
-  /** The number of changing operations since the last `inject`. */
+  /** The number of file operations, other than reads and lookups, since the last `inject`. */
   get operationCount(): number {
     return this.#counts.get('all') ?? 0;
   }

@@ -26,7 +26,7 @@ const REINSTATE = { ...PRINCIPAL, undo: flag, since: text.optional() };
 export const ACCESS_OPERATIONS = {
   /** Suspends a principal, and revokes its keys and all credentials derived from it. */
   RevokePrincipal: writes(REVOKE, revoke),
-  /** Lets a principal use new credentials. With `undo`, the revoked ones work again too. */
+  /** Lifts a principal's suspension. Its revoked credentials stay invalid, unless `undo` is set. */
   ReinstatePrincipal: writes(REINSTATE, reinstate),
   ListRevocations: reads({}, listRevocations),
   ListFailOpenPolicies: reads({}, listFailOpenPolicies),
@@ -64,10 +64,10 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
   const ownKeyIds = ownKeyIdsOf(id, directory);
   const change = (before: RevocationRecord | null): RevocationRecord => {
     const earlier = [...(before?.revocations ?? [])];
-    // Revoking a suspended principal replaces its last revocation.
+    // If the last revocation is still in force, update it instead of adding another.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
-    // Refuse if the root user's access key id is unknown. The revocation must list that key, or it
-    // would work again once the root user is reinstated.
+    // Refuse to revoke the root user without knowing its access key id. The revocation record must
+    // list that id, or the compromised key would work again once the user is reinstated.
     if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
       throw invalidArgument(
         'these settings do not give the root credentials of a gateway',
@@ -88,9 +88,9 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
 }
 
 /**
- * Returns the metadata quota to charge for a revocation record. Remote calls have a separate quota,
- * so a stolen key cannot fill the system's reserve. Revocations of unknown ids and OpenID subjects,
- * which anyone can invent, use another, so they cannot block the revocation of real users.
+ * Returns the quota to charge for storing a revocation; undefined (the system's) for a local call.
+ * Remote calls have their own, so that a stolen key cannot exhaust the system's. Unknown ids and
+ * OpenID subjects use a third, so that made-up ones cannot block the revocation of real users.
  */
 function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
   if (!isRemote) return undefined;
@@ -102,7 +102,7 @@ function adviseLocalCall(error: unknown): never {
   throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
-/** A principal's access key ids, except web identity keys, which are revoked with their creator. */
+/** Returns a principal's own access key ids, without keys created through an OpenID sign-in. */
 function ownKeyIdsOf(id: string, directory: Directory): string[] {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   const stored = identities
@@ -114,7 +114,7 @@ function ownKeyIdsOf(id: string, directory: Directory): string[] {
     : stored;
 }
 
-/** The stored keys and the roles that the revocations of one principal cover. */
+/** Lists the access keys and roles that are revoked because they derive from principal `id`. */
 function derivedFrom(id: string, record: RevocationRecord, directory: Directory) {
   const revocations = new Map([[id, record]]);
   const sinceMs = record.revocations.at(-1)?.sinceMs ?? 0;
@@ -146,7 +146,8 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
     if (before === null || !(before.isSuspended || input.undo))
       throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
     if (!input.undo) return { ...before, isSuspended: false };
-    // Require the cluster secret here, or one stolen access key could revive all revoked keys.
+    // Only a holder of the cluster secret may undo past revocations. Otherwise a thief with one
+    // admin access key could make every revoked key valid again.
     if (call.isRemote && (!before.isSuspended || sinceMs !== null))
       throw invalidArgument(
         'undoing a past revocation needs the cluster secret',
@@ -164,7 +165,8 @@ function undone(record: RevocationRecord, sinceMs: number | null): RevocationRec
       ? record.revocations.length - 1
       : record.revocations.findIndex(({ revokedMs }) => revokedMs >= sinceMs);
   if (first < 0) throw invalidArgument('there is no revocation since that time');
-  // If the principal was never reinstated, no credential depends on the record, so delete it.
+  // Credentials store a position in `revocations`, so the list must normally stay. But none was
+  // issued since the first revocation if that one still suspends the principal.
   if (record.isSuspended && record.revocations.length === 1) return null;
   const revocations = record.revocations.map((each, at) =>
     at < first ? each : { ...each, isUndone: true },

@@ -12,9 +12,9 @@ const FINDINGS_MAX = 1_000;
 type StoredPolicy = readonly [holder: string, kind: PolicyDocument['kind'], text: string];
 
 /**
- * Lists the stored policies that allow too much because they test a condition key that no request
- * has. The APIs refuse such policies, but they can come from release 1.0, or from the identities
- * file, where a refusal would stop the server.
+ * Lists the stored policies that allow too much: a Deny, or a restriction on an Allow, depends on a
+ * condition key that we never supply. The APIs refuse such policies, but they can come from release
+ * 1.0 or from the identities file.
  */
 export async function listFailOpenPolicies(call: Call) {
   const cache = new PolicyCache();

@@ -15,8 +15,8 @@ const LISTED_IDS_MAX = 10;
 const UNIQUE_ID = /^(?:AIDA[A-Z0-9]{17}|AROA[A-Z0-9]{17}(?::[0-9a-f]{32})?)$/;
 
 /**
- * Resolves `root`, an ARN, an access key id or a unique id. A deleted key or principal is found
- * through the keys and trust policies that derive from it.
+ * Resolves `root`, an ARN, an access key id or a unique id. A deleted key or principal is still
+ * found if an existing access key or trust policy records it as its origin.
  *
  * @param subject narrows a role to one OpenID Connect subject
  * @throws StoreError NOT_FOUND, INVALID_ARGUMENT, also for a name that several principals have had

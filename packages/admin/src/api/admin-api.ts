@@ -46,7 +46,7 @@ export interface AdminApiOptions {
   readonly authorizer: Authorizer;
   /** The account of the cluster's root credentials. No other account has any admin permission. */
   readonly operatorAccountId: string;
-  /** Cluster access for the operations. Null on a gateway without the admin identity. */
+  /** Cluster access for the operations. Null on a gateway without an admin TLS certificate. */
   readonly cluster: ClusterAccess | null;
   readonly view: ClusterView;
   readonly clock: Clock;
@@ -142,8 +142,8 @@ export class AdminApi {
     }
     request.onAction(name);
     notes.isReadOnly = operation.isReadOnly;
-    // Stale cached identities may include a deleted key. Only operations that must work without a
-    // quorum accept that risk.
+    // A stale IAM cache may still accept a deleted access key. Only operations that must work
+    // without a quorum take that risk.
     if (operation.needsQuorum) requireRecentView(view);
     await this.#authorize(principal, operation.action, facts);
     // Reject URL parameters: silently ignoring `?dryRun` would run the operation for real.
@@ -187,11 +187,11 @@ export class AdminApi {
       (result) => ({ result }),
       (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
     );
-    // Heartbeats have stopped, so none can interleave with the result's chunks.
+    // `#watch` has stopped its keep-alive lines, so none can land in the middle of the result.
     await writeJson(last, sink, this.#task);
   }
 
-  /** Runs a call. It may last for days, so each heartbeat checks its permission again. */
+  /** Runs a call, which may last for days. Periodically sends a keep-alive and reauthorizes it. */
   async #watch(call: Permitted, signal: AbortSignal, send?: (line: ResponseLine) => Promise<void>) {
     const ended = new AbortController();
     const end = (reason: unknown): void => ended.abort(reason);

@@ -44,7 +44,7 @@ export const AUDIT_OPERATIONS = {
   RemoveAuditReport: writes({}, (call) =>
     auditSchedules(call).update(AUDIT_SCHEDULE_NAME, () => null),
   ),
-  /** Verifies the Object Lock audit trail. `anchors` are its end hashes from an earlier run. */
+  /** Verifies the hash-chained Object Lock audit logs. `anchors` are chain heads saved earlier. */
   VerifyLockTrail: reads(
     { anchors: z.array(anchor).default([]) },
     async ({ metadata, view, clock, signal, report }: Call<LockFinding>, input) => {
@@ -55,7 +55,7 @@ export const AUDIT_OPERATIONS = {
         return report({ problem });
       };
       const names = indexGroupsOf(view.map());
-      // Report saved hashes of index groups that are gone, as after a restore that undid a split.
+      // An earlier run's index group may be gone, as after restoring a backup that predates it.
       for (const { group, length } of input.anchors) {
         if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
           await reportProblem(
@@ -80,12 +80,12 @@ export const AUDIT_OPERATIONS = {
       return { problems, anchors: [...anchors.values()] };
     },
   ),
-  /** Streams the Object Lock audit entries of one or all buckets, as the JSON that was hashed. */
+  /** Streams the Object Lock audit entries of one or all buckets, as JSON exactly as stored. */
   ListLockDecisions: reads({ bucket: text.optional() }, async (call: Call<string>, input) => {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
     const groups = indexGroupsOf(call.view.map());
     for (const name of groups) {
-      // A split-off index group inherits its parent's trail, so skip other groups' keys.
+      // A split copies the audit log, so show each entry only from the group that owns its key.
       const isShown = (entry: LockDecision): boolean =>
         (bucket === null || entry.bucketId === bucket.bucketId) &&
         indexGroupOfKey(entry, groups.length) === parseIndexGroup(name).group;

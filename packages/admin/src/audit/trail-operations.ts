@@ -39,7 +39,7 @@ export const TRAIL_OPERATIONS = {
   RemoveAuditTrail: writes({}, (call) =>
     trailDocuments(call).settings.update(TRAIL_NAME, () => null),
   ),
-  /** Returns the id and recorded end of each hash chain, for verifying a copy of the trail. */
+  /** Lists each audit log hash chain with its last known hash, so that truncation is detectable. */
   ListAuditTrailChains: reads({}, (call) => [...chainsOf(call)]),
   ProbeAuditTrail: writes(PERIOD, probeTrail),
 };
@@ -74,7 +74,7 @@ async function requireSafeDirectory(call: Call, directory: string): Promise<void
     throw invalidArgument(`${directory} is reserved for the data of this server`);
 }
 
-/** The `status` fault for a trail directory that overlaps this server's data. */
+/** A warning for `azimuth status` if the audit log's directory overlaps this server's data. */
 export function trailFaults(call: Call): readonly string[] {
   const directory = directoryOf(trailDocuments(call).settings.all().get(TRAIL_NAME) ?? null);
   if (directory === null || call.isReservedPath?.(directory) !== true) return [];

@@ -25,7 +25,8 @@ export async function verifyTrailCopy(
   const { sinceMs = 0, untilMs = Infinity } = period;
   if (!files.existsSync(directory)) throw new StoreError('NOT_FOUND', { directory });
   const isExpected = (timeMs: number): boolean => timeMs >= sinceMs && timeMs <= untilMs;
-  // Read the hash chain ends first: `ProbeAuditTrail` may add files that the local copy lacks.
+  // Ask where the audit logs end before calling `ProbeAuditTrail`. That call may write new log
+  // files, which would then be reported as missing from the local copy.
   const chains = await admin.call('ListAuditTrailChains', {});
   const { events, problems } = await verifyTrail(
     readFiles(files, directory),
@@ -40,7 +41,7 @@ export async function verifyTrailCopy(
   };
 }
 
-/** Yields each trail file's name and text. Asynchronous, so that admin heartbeats keep flowing. */
+/** Yields the name and text of each audit log file under `directory`, without blocking on I/O. */
 async function* readFiles(
   files: FileSystem,
   directory: string,
@@ -55,7 +56,7 @@ async function* readFiles(
     try {
       if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
     } catch {
-      // `verifyTrail` reports a file that cannot be decompressed as not part of the trail.
+      // Yield the raw bytes instead. `verifyTrail` then reports the file as not part of the trail.
     }
     yield [name, content.toString()];
   }

@@ -33,7 +33,7 @@ export const BACKUP_OPERATIONS = {
     ...backupStatusOf(call),
     backups: new BackupCatalog(call).current.backups,
   })),
-  /** Has the curator take a backup onto the storage disks, unless the last one is current. */
+  /** Backs up the metadata to the storage disks, unless it is unchanged since the last backup. */
   CreateBackup: writes({ thorough: flag, timeLimitSeconds }, async (call, input) => {
     if (isPaused(call.view, 'backup', call.clock.wallMs()))
       throw invalidArgument('backups are paused', 'run `azimuth jobs resume backup`');
@@ -98,7 +98,7 @@ export const BACKUP_OPERATIONS = {
   ),
 };
 
-/** Records a corrupt backup and requests a new one, which must verify the chunks that it reuses. */
+/** Records a corrupt backup and requests a new one, which verifies old chunks before reuse. */
 async function noteCorruption(call: Call, id: string | undefined): Promise<void> {
   const catalog = new BackupCatalog(call);
   const entry = catalog.current.backups.find((each) => each.id === id);
@@ -108,7 +108,7 @@ async function noteCorruption(call: Call, id: string | undefined): Promise<void>
   await catalog.change(({ requested }) => ({ requested: requested + 1, isSuspect: true, failure }));
 }
 
-/** What `status` says about backups. The view must have the cluster map. */
+/** The backup section of `azimuth status`. The cluster map must already be loaded. */
 export function backupStatusOf(cluster: ClusterAccess) {
   const map = cluster.view.map();
   const catalog = new BackupCatalog(cluster).current;

@@ -17,11 +17,11 @@ import { flag, text, writes } from '../operation';
 import type { Call, Fields } from '../operation';
 import { BACKUP_TRANQUILITY, MINUTES_MAX } from './backup-operations';
 
-/** Default shard retention for an exported backup: a day, plus an hour for a late backup. */
+/** How long the object data that a backup refers to is kept by default: a day, plus slack. */
 const KEEP_MINUTES = 25 * 60;
 
 const EXPORT = {
-  /** The name of the caller's store, for the catalog. The server never opens it. */
+  /** A label for the destination, recorded in the list of backups. The server never opens it. */
   place: text,
   /** How long the cluster keeps the shards that the backup names. */
   keepMinutes: z.number().default(KEEP_MINUTES),
@@ -35,8 +35,8 @@ export const EXPORT_OPERATIONS = {
 };
 
 /**
- * Takes a backup into a directory or bucket. The caller does that I/O, because it owns the
- * destination and its credentials. A second caller waits for the first.
+ * Takes a backup into a directory or bucket. The API client writes the files, because it has the
+ * destination's credentials. A lease makes concurrent backups wait for each other.
  *
  * @throws StoreError as `takeBackup` and `requireRootKey`; CANCELLED when the lease was lost
  */
@@ -80,7 +80,7 @@ async function backUp(
     elsewhere: { place: store.name, keepUntilMs: context.leaderNowMs() + keepMinutes * 60_000 },
     isThorough: thorough,
   });
-  // Do not prune during a restore: the store may have the only backups of rolled-back writes.
+  // Do not prune until a restore is finalized: writes that it undid may exist only in backups.
   if (retain === undefined || isDeletionHeld(context.view)) return backup;
   await pruneStore(store, {
     ...context,
@@ -88,7 +88,7 @@ async function backUp(
     rootKeys: new RootKey(context, context.rootKey).decryptionKeys(),
     keep: (all) => all.filter(({ id }, at) => id === backup.id || at >= all.length - retain),
   });
-  // Remove pruned backups from the catalog, which releases their shards.
+  // Remove pruned backups from the catalog, so that deleted data is no longer kept for them.
   const left = new Set((await findBackups([store])).map(({ id }) => id));
   await new BackupCatalog(context).change(({ backups }) => ({
     backups: backups.filter(({ id, elsewhere }) => elsewhere?.place !== store.name || left.has(id)),

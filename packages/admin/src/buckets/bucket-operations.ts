@@ -28,7 +28,7 @@ export const BUCKET_OPERATIONS = {
       await configureBucket(call, await bucketNamed(call, bucket), 'outage-policy', stored);
     },
   ),
-  /** Registers a consumer, and reports the changes to the bucket from its position on. */
+  /** Streams a bucket's changes to a named consumer, resuming where that consumer left off. */
   FollowBucket: {
     ...writes({ ...CONSUMER, once: flag }, async (call: Call<BucketChange>, input) => {
       const source = { ...(await eventSource(call, input.bucket)), name: input.consumer };
@@ -47,7 +47,7 @@ export const BUCKET_OPERATIONS = {
   RemoveBucketConsumer: writes(CONSUMER, async (call, input) => {
     await (await consumerOf(call, input)).remove();
   }),
-  /** Has the curator count a bucket's usage. `versionsStored` is the metadata's own counter. */
+  /** Counts a bucket's usage by a full scan. Only `versionsStored` and `kept` are from counters. */
   CountBucketUsage: writes({ bucket: text, timeLimitSeconds }, async (call, input) => {
     const { bucket } = input;
     const { bucketId, startedMs, result } = await scanBucket(call, { ...input, purpose: 'usage' });

@@ -7,7 +7,7 @@ import type { BucketConfigurationName, BucketConfigurations } from '@azimuth/s3-
 import { IN_TIME, PARALLEL_MAX, requireMap } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** ListBuckets page limits. Pages are encoded on the Raft thread, and a bucket can take 4 MiB. */
+/** Most buckets and bytes per ListBuckets page, so that encoding one does not stall Raft. */
 const PAGE = { limit: 1_000, lengthMax: 1024 * 1024 };
 
 export interface WithMetadata {

@@ -17,10 +17,10 @@ interface FollowOptions extends Pick<Call<BucketChange>, 'clock' | 'report'> {
 }
 
 /**
- * Reports each change to a bucket. A change counts as handled when the caller has taken it. Without
- * a leader, it waits for the next one.
+ * Passes each change to a bucket to `report`, and counts it as consumed once that resolves. Retries
+ * after transient errors, such as a Raft election.
  *
- * @param consumerOf is called for each round, because the index groups may split
+ * @param consumerOf opens the event log reader. Called for each poll, as index groups may split.
  * @throws StoreError NOT_FOUND when the consumer is removed meanwhile; the errors of `report`
  */
 export async function followBucket(

@@ -19,7 +19,7 @@ export const INVENTORY_OPERATIONS = {
     );
     return byBucket.flat();
   }),
-  /** Lets a gateway write an inventory now, and waits for it. */
+  /** Asks a gateway to write an S3 Inventory report now, and waits until it is written. */
   RunInventory: writes({ bucket: text, id: text }, async (call, { bucket: name, id }) => {
     const { metadata, view, signal } = call;
     for (let isRequested = false; ; isRequested = true) {

@@ -25,7 +25,7 @@ export interface PreviewLine {
   readonly key: string;
   /** The id of the version or the upload. */
   readonly id: string;
-  /** The lifecycle rule. Empty for an action implied by the storage class. */
+  /** The id of the lifecycle rule that causes the action; empty if no rule does. */
   readonly rule: string;
 }
 

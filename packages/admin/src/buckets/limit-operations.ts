@@ -28,7 +28,7 @@ export const LIMIT_OPERATIONS = {
   ),
   RemoveQuota: writes(LIMITED, (call, limited) => setQuota(call, limited, null)),
   ListQuotas: reads({}, listQuotas),
-  /** Counts every version and part, and corrects the counters of the bytes. */
+  /** Recounts a bucket's versions and parts, and corrects its stored byte usage. */
   RecountUsage: writes({ bucket: text }, async (call, { bucket }) => {
     const { bucketId } = await bucketNamed(call, bucket);
     const { counted, metered } = await recountUsage(call, bucketId);
@@ -73,7 +73,7 @@ async function canonicalIdOf(call: Call, accountId: string): Promise<string> {
   return id;
 }
 
-/** The usage and the quota of each account, as the bucket `*`, and then of its buckets. */
+/** Lists usage and quota per bucket. A row with the bucket name `*` is an account's total. */
 async function listQuotas(call: Call) {
   const { accounts } = await readAccounts(call);
   const quotas = new Documents<Quota>(call, ACCOUNT_QUOTAS).all();

@@ -12,11 +12,11 @@ import {
 
 const PAGE_ENTRIES = 250;
 /**
- * How many missing locked versions verification holds in memory, awaiting a later audit entry that
- * explains their deletion. Beyond this, it reads ahead in the trail to resolve them.
+ * Maximum number of locked versions found missing that are buffered while the audit trail is
+ * verified. At this limit, the verifier reads ahead for entries that explain their deletion.
  */
 const UNEXPLAINED_MAX = 50_000;
-/** Like `UNEXPLAINED_MAX`, but limits the total length of the messages, as keys can be long. */
+/** Limit on the total length of the missing-version reports that verification holds in memory. */
 const UNEXPLAINED_LENGTH_MAX = 32 * 1024 * 1024;
 const HOLD_IS_GONE = 'the version is gone, but its event hold was never released';
 
@@ -50,28 +50,28 @@ export async function* readLockTrail(
 
 interface TrailCheck {
   readonly group: string;
-  /** The trail's length and hash at an earlier verification. The trail must still match them. */
+  /** The audit log's length and hash at an earlier check. That prefix must be unchanged. */
   readonly anchor: TrailAnchor | undefined;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly signal?: AbortSignal;
   readonly unexplainedMax?: number;
-  /** False for a key that a split moved to another index group, whose trail now covers it. */
+  /** False if the object key has since moved to another Raft group, and is audited there. */
   readonly isOwn?: (decision: LockDecision) => boolean;
   readonly report: (problem: string) => Promise<void> | void;
-  /** Receives the trail's recovery and restore marks, which do not count as problems. */
+  /** Called for each audit log entry that records a disaster recovery or a restore. */
   readonly onRecovery?: (recovery: LockTrailRecovery) => Promise<void> | void;
 }
 
 /**
- * Verifies an index group's Object Lock audit log in bounded memory, and returns its length and
- * hash. Its hash chain must match `check.anchor`, no logged decision may violate a lock, and every
- * version still under COMPLIANCE retention must exist with that retention.
+ * Verifies one Raft group's Object Lock audit log in bounded memory, and returns its length and
+ * hash. The log must extend the one verified earlier (`check.anchor`), no logged decision may
+ * violate a lock, and every version still under COMPLIANCE retention must exist with it.
  */
 export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** Problems about missing held versions, deferred because a later entry may release the hold. */
+  /** Versions that vanished under an Object Lock hold. Reported unless a later entry lifts it. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
@@ -108,7 +108,7 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   return end;
 }
 
-/** Removes from `unexplained` each version that has an allowed decision after `start`. */
+/** Drops from `unexplained` each version with a permitted lock action logged after `start`. */
 async function explainAhead(
   metadata: Metadata,
   { group, signal }: TrailCheck,

@@ -1,4 +1,4 @@
-/** Operations on notification targets. Bucket owners choose among the targets through S3. */
+/** Admin operations on the endpoints to which buckets can send event notifications. */
 import { indexGroupsOf, readEventLogs } from '@azimuth/cluster-client';
 import { addTo, getOrAdd, invalidArgument, encryptText } from '@azimuth/common';
 import {
@@ -35,7 +35,6 @@ const TARGET = {
 
 export const NOTIFICATION_OPERATIONS = {
   SetNotificationTarget: writes(TARGET, setNotificationTarget),
-  /** Sends a test event from the caller's process. */
   TestNotificationTarget: writes({ name: text }, async (call, { name }) => {
     const [targets, record] = [new Targets(call), await notificationTargetNamed(call, name)];
     const nowMs = call.clock.wallMs();
@@ -95,7 +94,7 @@ async function setNotificationTarget(call: Call, input: Fields<typeof TARGET>) {
 
 async function listNotificationTargets(call: Call) {
   const waiting = new Map<string, number>();
-  // Read one index group at a time, because each can have an event log for every bucket.
+  // Query one Raft group at a time to bound memory: each response can list every bucket.
   for (const group of indexGroupsOf(call.view.map()))
     for (const { next, consumers } of await readEventLogs(call.metadata, group, call.signal))
       for (const { name, position } of consumers) addTo(waiting, name, next - position);

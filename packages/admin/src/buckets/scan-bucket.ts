@@ -43,7 +43,7 @@ export async function scanBucket<Purpose extends ScanPurpose>(
 }
 
 /**
- * Yields a scan every few seconds, and at once when it has finished. Ends at the time limit.
+ * Yields a bucket scan's progress every few seconds and on completion, until the time limit.
  *
  * @throws StoreError BUCKET_NOT_FOUND when the bucket is deleted meanwhile
  */

@@ -20,12 +20,12 @@ import { explainedCluster } from './object-explanation';
 
 /** Maximum versions to list in each index group, in one query. */
 const LISTED_PER_GROUP_MAX = 1_000;
-/** Maximum versions whose manifests are read, over all index groups. */
+/** Maximum versions sampled from a bucket to find out where its data is stored. */
 const READ_MAX = 256;
-/** The sample ends after this many blobs, because one version can have 10,000. */
+/** Maximum blobs in a bucket's sample. A multipart version alone can have 10,000, one per part. */
 const BLOBS_MAX = 50_000;
 
-/** One version of the sample, and where its bytes are stored. */
+/** Where one object version's bytes are stored, sampled to estimate its bucket's durability. */
 export interface SampledVersion {
   readonly isDeleteMarker: boolean;
   readonly hasInline: boolean;
@@ -52,10 +52,7 @@ export async function explainBucket(call: Call, bucket: string): Promise<BucketE
   return summarizeBucket(record, sample, { map, metadataNodes, statuses, repairs });
 }
 
-/**
- * The losses that a bucket survives, from a limited sample. `sample` tells how much was inspected,
- * and `survives` covers only that part. Pure.
- */
+/** Reports which hardware failures the sampled versions of a bucket would survive. Pure. */
 export function summarizeBucket(
   record: BucketRecord,
   sample: BucketSample,

@@ -12,7 +12,7 @@ import { metadataDurability, stated, weakestOf } from '../status/durability-stat
 
 /** Maximum versions explained per key. A large object has thousands of shards to read. */
 const VERSIONS_MAX = 100;
-/** No further version is explained after this many blobs. Each takes about a kilobyte. */
+/** The report adds no more versions once it covers this many blobs, at about 1 KB per blob. */
 const BLOBS_MAX = 10_000;
 
 interface ObjectAddress {
@@ -43,7 +43,7 @@ export async function explainObject(
 }
 
 /**
- * Explains the versions of a key, newest first, at most {@link VERSIONS_MAX}.
+ * Reports the location and durability of a key's newest {@link VERSIONS_MAX} versions.
  *
  * @throws StoreError BUCKET_NOT_FOUND, KEY_NOT_FOUND, UNAVAILABLE
  */
@@ -97,7 +97,7 @@ async function explainVersion(explained: ExplainedCluster, key: string, versionI
   };
 }
 
-/** Verifies a blob's shards. `zones` counts intact ones; `reasons` is empty at full protection. */
+/** Verifies a blob's shards, and reports where they are and which failures the blob survives. */
 async function explainBlob({ call, map }: ExplainedCluster, blob: BlobRef) {
   call.signal.throwIfAborted();
   const known = map.groups.get(blob.pgId);

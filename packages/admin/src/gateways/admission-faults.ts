@@ -20,7 +20,7 @@ export async function admissionFaults(cluster: ClusterAccess): Promise<string[]>
   return describeRejections(await queryGateways(cluster, () => ({ kind: 'activity', fromSlot })));
 }
 
-/** Returns one fault for each admission limit that a gateway reached in the time slots. Pure. */
+/** Returns a message for each admission limit at which some gateway rejected requests. Pure. */
 export function describeRejections(
   activity: readonly (readonly [gateway: string, slots: readonly ActivitySlot[] | null])[],
 ): string[] {

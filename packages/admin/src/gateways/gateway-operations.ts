@@ -13,7 +13,7 @@ import type { ActivitySlot, TracedRequest } from './request-log';
 
 const TRACE_POLL_MS = 250;
 
-/** A traced request, a change in a gateway's reachability, or its count of skipped requests. */
+/** Live trace output: a request, a gateway's new reachability, or a count of dropped records. */
 export type TraceStep = { readonly gateway: string } & (
   TracedRequest | { readonly isAnswering: boolean } | { readonly skipped: number }
 );
@@ -91,7 +91,7 @@ export async function readActivity(cluster: ClusterAccess) {
   return { ...seriesOf([...history.values()].flat(), first), silentGateways };
 }
 
-/** Sums the time slots of all gateways, for the hour that starts at slot `first`. Pure. */
+/** Merges gateway request statistics into a one-hour time series from `first * SLOT_MS`. Pure. */
 export function seriesOf(slots: readonly ActivitySlot[], first: number) {
   const bySlot = groupBy(slots, ({ slot }) => slot);
   const steps = Array.from({ length: SLOTS_KEPT }, (_, at) => bySlot.get(first + at) ?? []);
@@ -104,7 +104,7 @@ export function seriesOf(slots: readonly ActivitySlot[], first: number) {
     errorsPerSecond: perSecond('errors'),
     receivedBytesPerSecond: perSecond('receivedBytes'),
     sentBytesPerSecond: perSecond('sentBytes'),
-    /** Median time to first byte, overestimated by up to 41 %. Null without requests. */
+    /** Median time to first byte, rounded up to a histogram bucket. Null without requests. */
     p50Ms: steps.map((ofStep) => percentileOf(ofStep, 0.5)),
     p99Ms: steps.map((ofStep) => percentileOf(ofStep, 0.99)),
   };

@@ -1,6 +1,6 @@
 /**
- * Each gateway knows only its own requests. It registers its address in the root group, and serves
- * queries about them on its S3 port. The root key encrypts queries and responses.
+ * Queries other gateways about the requests they serve. Each registers its address in the root Raft
+ * group, and responds on its S3 port. Messages are encrypted with the cluster's master key.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
@@ -52,7 +52,7 @@ export function listGatewayJob(access: DocumentAccess, nodeId: string, own: Host
     async run() {
       const listed = directory.all();
       if (isOwn(listed.get(nodeId))) return;
-      // Deregister an earlier gateway at this address, or requests would be counted twice.
+      // Remove old entries with our address, or traffic reports would count this gateway twice.
       for (const [name, address] of listed)
         if (isOwn(address)) await directory.update(name, () => null);
       await directory.update(nodeId, () => own);

@@ -7,7 +7,7 @@ import type { Fields } from '../operation';
 
 export const SLOT_MS = 10_000;
 export const SLOTS_KEPT = 360;
-/** Class c of a latency histogram ends at `latencyOfClass(c)`: from 0.25 ms to 3 minutes. */
+/** Number of latency histogram bins. Their upper bounds range from 0.25 ms to 3 minutes. */
 const LATENCY_CLASSES = 40;
 const FIRST_CLASS_MS = 0.25;
 /** How long tracing stays on after the last read of the trace. */
@@ -28,9 +28,9 @@ export interface ActivitySlot {
   errors: number;
   receivedBytes: number;
   sentBytes: number;
-  /** Histogram of the time to first byte: requests per latency class. */
+  /** Histogram of the time to first byte. Bin i counts requests up to `latencyOfClass(i)` ms. */
   readonly latencies: number[];
-  /** The admission limits that rejected requests in this time slot. Release 1.0 omits this. */
+  /** The gateway limits that caused requests to be rejected. Absent from release 1.0 gateways. */
   limitsReached?: readonly AdmissionLimit[];
 }
 
@@ -81,7 +81,7 @@ export class RequestLog {
     this.#clock = clock;
   }
 
-  /** False while nobody reads the trace. A request then need not measure its steps. */
+  /** True while somebody is tracing requests. Only then must requests record their timings. */
   get isTraced(): boolean {
     return this.#clock.monotonicMs() < this.#tracedUntilMs;
   }
@@ -119,7 +119,7 @@ export class RequestLog {
   readTrace(from: number | null, filter: TraceFilter) {
     this.#tracedUntilMs = this.#clock.monotonicMs() + TRACED_MS;
     const next = this.#next;
-    // A cursor beyond `next` predates a restart of this gateway.
+    // Clamp the cursor: request numbering starts over when the gateway restarts.
     const wanted = Math.min(from ?? next, next);
     const first = Math.max(wanted, next - TRACED_MAX);
     const matching = Array.from({ length: next - first }, (_, at) => first + at)

@@ -42,11 +42,11 @@ export const KEY_LIST = {
     .max(1_000),
 };
 
-/** A call whose progress steps are differences between the source and this cluster. */
+/** An admin call that streams to its client each difference found against the import source. */
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
 
-/** Import findings that are not about a single object. `differences` block finishing the import. */
+/** Import remarks that concern no single object. Only `differences` block finishing the import. */
 interface Findings {
   readonly notes: ImportNote[];
   readonly differences: ImportNote[];
@@ -97,7 +97,7 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
   return { ...report, isFinished: true, otherBuckets: others.length };
 }
 
-/** Queues the given keys that are not imported yet for the next pass, and counts them. */
+/** Queues those of `keys` that are still missing for import, and returns how many they are. */
 export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LIST>) {
   const { metadata, view } = call;
   const documents = new ImportDocuments(call);
@@ -139,8 +139,8 @@ async function settle(
 }
 
 /**
- * Requests an import pass over each bucket, and waits. Returns the buckets whose pass completed. A
- * pass that keeps failing is recorded as a difference.
+ * Has the importer scan each bucket once more, and waits. Returns the buckets whose scan completed,
+ * and reports those that keep failing in `found`.
  */
 async function runPass(
   call: Reporting,
@@ -152,7 +152,7 @@ async function runPass(
   const asked = await mapLimited(names, PARALLEL_MAX, async (name) => {
     const record = await buckets.update(name, (before) => {
       if (before === null || before.isClosing) return before;
-      // Join a matching running pass, so that an interrupted command does not lose days of work.
+      // Reuse a running bucket scan with the same options: restarting it could lose days of work.
       const { request, running } = before;
       const isSame =
         request.depth === wanted.depth && request.acceptsDeletions === wanted.acceptsDeletions;
@@ -176,7 +176,7 @@ async function runPass(
   return passed;
 }
 
-/** Returns why the pass keeps failing, or null when it has ended. */
+/** Waits for a bucket's import scan `id` to end. Returns null, or why it keeps failing. */
 async function awaitPass(call: Reporting, name: string, id: number): Promise<string | null> {
   const { buckets } = new ImportDocuments(call);
   for (;;) {
@@ -209,7 +209,7 @@ async function followSource(call: Reporting, record: SourceRecord, found: Findin
   found.differences.push(...(identities?.differences ?? []));
 }
 
-/** Reports how the import differs from its source. `isAll` includes the skipped buckets. */
+/** Reports how the import differs from its source. `isAll` adds buckets that cannot be imported. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],

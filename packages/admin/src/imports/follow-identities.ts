@@ -25,7 +25,7 @@ class NotFollowed extends Error {}
 export interface FollowedIdentities {
   readonly counts: Omit<IdentityImport, 'notes'>;
   readonly notes: readonly ImportNote[];
-  /** Why the users were not synchronized, if so. Keys revoked at the source then still work. */
+  /** Reasons why syncing users failed, in which case keys revoked at the source still work. */
   readonly differences: readonly ImportNote[];
 }
 
@@ -51,8 +51,8 @@ export async function followIdentities(
     dryRun: true,
   });
   const notes = [...(await exposedBuckets(call, root.canonicalId)), ...own];
-  // Syncing stops if this count halves, because the source may have lost its identities. Service
-  // accounts come and go, so they are counted only if there are no users.
+  // The identity import stops if this count halves between runs, as MinIO may have lost its data.
+  // Service accounts come and go, so they are counted only if there are no users.
   const count = counts.users || counts.serviceAccounts;
   const { sources } = new ImportDocuments(call);
   const running = await sources.read(SOURCE);
@@ -92,7 +92,7 @@ async function exportOf({ signal }: Call, source: SourceStore) {
   }
 }
 
-/** Throws if a sync could undo local changes to imported users, or the source lost most users. */
+/** Throws if reimporting MinIO's users could undo local edits, or over half of them are gone. */
 function requireFollowable(
   before: Announced | undefined,
   { digests, count }: Announced,

@@ -43,7 +43,6 @@ export async function importStatus(call: Call) {
 function summaryOf({ view }: Call, name: string, record: BucketImport) {
   const { bucketId, running, last, failure, isClosing } = record;
   const isMissing = !isClosing && view.knownBucket(name)?.bucketId !== bucketId;
-  // During the first pass, the counts are partial.
   const { versions, bytes } = (last ?? running)?.counts ?? { versions: 0, bytes: 0 };
   return {
     ...{ name, state: stateOf(record), versions, bytes },

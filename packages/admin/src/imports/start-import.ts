@@ -47,7 +47,7 @@ export const START = {
   overwriteIdentities: flag,
 };
 
-/** Surveys what an import would copy. Each progress step is something that it would skip. */
+/** Dry run of an import. Reports what cannot be imported through `call.report`. */
 export async function planImport(call: Call<ImportNote>, stated: Fields<typeof STATED_SOURCE>) {
   const { source, found } = await connectSource(call, stated);
   return using(source, async () => {
@@ -82,7 +82,7 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
     survey.keys += 1;
     survey.versions += versions.length;
     survey.bytes += sumOf(versions.map(({ sizeBytes }) => sizeBytes));
-    // A missing ETag is no problem: the import would fetch it with a HEAD request.
+    // Use a placeholder so that a missing ETag is not reported: the real import gets it by HEAD.
     const there = versions.map((entry) => ({ ...entry, etag: entry.etag || 'unlisted' }));
     const { problems } = planKey({ there, here: [], nowMs: call.clock.wallMs() });
     if (problems.length > 0) await call.report(problems.map((each) => keyNote(name, key, each)));
@@ -91,10 +91,10 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
 }
 
 /**
- * Begins an import, or changes the one that runs: its keys, its limit, or more buckets.
+ * Begins an import, or updates the running one with new credentials, rate limit or buckets.
  *
  * @throws StoreError PRECONDITION_FAILED, before any change, when the source or a named bucket
- *   cannot be read, when such a bucket exists here, and when an import from elsewhere runs
+ *   cannot be read, when such a bucket exists here, and when an import from another source runs
  */
 export async function startImport(call: Call, input: Fields<typeof START>) {
   const rootKey = await requireRootKey(call);

@@ -32,7 +32,7 @@ export async function connectSource(call: Call, stated: Fields<typeof STATED_SOU
   const { clusterId } = call.view.map().settings;
   const open = (isMinio: boolean): SourceStore =>
     new SourceStore({ url: endpoint, region, accessKey, secretKey, isMinio, clusterId }, call);
-  // A proxy may replace the `server` header, but a failed HEAD also has a MinIO-specific one.
+  // Detect MinIO by its error header too, because a proxy may replace the `server` header.
   const headers = await using(open(false), (source) => source.probe(call.signal));
   const isMinio =
     'x-minio-error-code' in headers || headerOf(headers, 'server')?.startsWith('MinIO') === true;

@@ -48,7 +48,7 @@ export const KEY_OPERATIONS = {
   ListRootKeys: reads({}, async (call) => (await recordedRootKey(call)).record?.needed ?? []),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
-    // `keyImpact` misses deleted versions that are kept for rewind, so check those separately.
+    // Query Object Lock holds separately: `keyImpact` misses deleted but restorable versions.
     const isHeld = (await lockEndOfKey(call, key.arn)) === HELD_UNTIL_MS;
     return { key: key.arn, isHeld, buckets: await keyImpact(call, key) };
   }),
@@ -69,7 +69,6 @@ export const KEY_OPERATIONS = {
       try {
         failed += (await convert(call, name, 'rewrap')).failed;
       } catch (error) {
-        // Skip a bucket that was deleted meanwhile.
         if (!hasCode(error, 'BUCKET_NOT_FOUND')) throw error;
       }
     }
@@ -78,11 +77,12 @@ export const KEY_OPERATIONS = {
   EncryptBucket: writes({ bucket: text }, (call: Call<Conversion>, { bucket }) =>
     convert(call, bucket, 'encrypt'),
   ),
-  // ResetKeyPolicy and EnableKey rescue locked versions whose key a client made unusable.
+  // If a client disables a KMS key or denies all access to it, even versions under Object Lock
+  // become unreadable. ResetKeyPolicy and EnableKey let an operator undo that.
   ResetKeyPolicy: writes(KEY, async (call, input) => {
     const { keyId, accountId, isManaged } = keyNamed(call, input.key);
     if (isManaged === true) throw invalidArgument('the policy of a managed key is fixed');
-    // Bypass `keyring.change`: an exhausted account quota must not prevent the reset.
+    // Write the record directly, so that the policy can be reset even if the account is over quota.
     await new Keyring(call).keys.update(keyId, (key) => {
       if (key === null) throw keyNotFound(keyId);
       return { ...key, policy: defaultKeyPolicy(accountId) };
@@ -105,10 +105,7 @@ export const KEY_OPERATIONS = {
     }));
     return { removed: changes.length };
   }),
-  /**
-   * Restores keys from the backup `id` on the disks, or from an exported backup's `keyring`, which
-   * needs a `signature` made with the root key.
-   */
+  /** Restores KMS keys from backup `id`, or from a `keyring` that is signed with the root key. */
   RestoreKeyring: writes(
     { id: text.optional(), keyring: z.string().optional(), signature: text.default('') },
     async (call, { id, keyring: given, signature }) => {
@@ -126,7 +123,7 @@ export const KEY_OPERATIONS = {
       return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
-  /** Removes invalid KMS keys. Needs a local caller, as it skips the deletion waiting period. */
+  /** Removes malformed KMS key records with no waiting period, so it needs the cluster secret. */
   PruneKeyring: {
     ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
     needsLocalCaller: true,

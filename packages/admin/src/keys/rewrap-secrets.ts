@@ -28,22 +28,22 @@ import type { ClusterAccess } from '../cluster-access';
 import type { Call } from '../operation';
 import { storeTargets } from '../regions/target-operations';
 
-/** How long to wait for nodes to report their root keys. They poll for the request every second. */
+/** How long to wait for all nodes to report which root keys they have. */
 const ROLL_CALL_MS = 3_000;
 const SECRETS_PER_COMMAND = 1_000;
 
 /**
- * Re-encrypts all secrets with the first configured root key, so that the cluster needs no other.
- * Returns the secret count and the key's fingerprint. Safe to repeat after a crash.
+ * Re-encrypts all secrets with the first configured root key, so the other root keys can be
+ * retired. Returns the secret count and the key's fingerprint. Safe to repeat after a crash.
  *
- * @param input `fingerprint` names the first key of the caller's settings, if it has any
+ * @param input `fingerprint` selects which root key to use instead of this server's first
  * @throws StoreError PRECONDITION_FAILED, before any change, when a running node lacks the key
  */
 export async function rewrapSecrets(
   cluster: Call,
   input: { readonly fingerprint?: string | undefined },
 ) {
-  // A stolen access key must not move the cluster back to a retired root key.
+  // Remote callers prove only an access key. Its thief must not select a retired root key.
   if (cluster.isRemote && input.fingerprint !== undefined)
     throw invalidArgument('choosing the root key needs the cluster secret');
   await requireRootKey(cluster);
@@ -68,7 +68,7 @@ export async function rewrapSecrets(
 
 async function requireHeldByAll(rootKey: RootKey, wanted: string, clock: Clock): Promise<void> {
   const rollCall = `${wanted} ${clock.wallMs()}`;
-  // Clear the old reports, including those of nodes that no longer exist.
+  // Clear the nodes' earlier reports of which root keys they hold; some nodes may be gone.
   for (const node of rootKey.reports.all().keys()) await rootKey.reports.update(node, () => null);
   await rootKey.change((record) => ({ ...required(record, 'record'), rollCall }));
   await clock.sleep(ROLL_CALL_MS);
@@ -86,7 +86,7 @@ function notHeld(fingerprint: string, nodes: string): StoreError {
   });
 }
 
-/** Re-encrypts all secrets except the keys of STS tokens, so that a rotation ends all sessions. */
+/** Re-encrypts secrets with the new root key. Skips STS token keys, to invalidate old sessions. */
 async function rewrapAll(cluster: ClusterAccess, keyring: Keyring): Promise<number> {
   const rootKey = keyring.rootKey.decryptionKeys();
   const rewrap = (purpose: string, ciphertext: string): string =>

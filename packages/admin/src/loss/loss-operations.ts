@@ -25,15 +25,15 @@ import type { LostVersion } from './lost-versions';
 const LOSS_APPLY_VERSION = 28;
 
 export const LOSS_OPERATIONS = {
-  /** Reports each lost version, accepted or not. */
+  /** Reports each version whose data is lost, even if an operator has acknowledged the loss. */
   ListLostVersions: reads({}, (call: Call<LostVersion>) => surveyLoss(call, false)),
-  /** Reports each lost version. With `yes`, repair stops waiting for them. Deletes nothing. */
+  /** Reports each lost version. With `yes`, repair gives up on the lost data. Deletes nothing. */
   AcceptLoss: writes({ yes: flag }, (call: Call<LostVersion>, { yes }) => surveyLoss(call, yes)),
 };
 
 /**
- * Reports the lost versions, and optionally accepts the loss. Idempotent. Placement groups are
- * marked as accepted last, so `status` still reports the loss after an interrupted call.
+ * Reports the lost versions. `isAccepting` also makes repair give up on them. Idempotent. Placement
+ * groups are updated last, so `status` still reports the loss after an interrupted call.
  *
  * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index
  *   group does not respond

@@ -6,7 +6,7 @@ import { listBuckets } from '../buckets/bucket-records';
 import type { Call } from '../operation';
 import type { BlobReference } from './loss-candidates';
 
-/** Most multipart versions remembered as already reported. Others may appear once per lost part. */
+/** Size limit of the set that keeps a version with several lost parts from being reported twice. */
 const DEDUPLICATED_MAX = 200_000;
 
 /** A version, or a part of an open upload, with at least one lost blob. */
@@ -15,8 +15,8 @@ export interface LostVersion {
   readonly isBucketDeleted: boolean;
   readonly key: string;
   /**
-   * `kept`: deleted, but retained for rewind. `unknown`: just deleted, or beyond the versions of
-   * the key that were searched.
+   * `kept`: deleted, but still recoverable. `unknown`: not found, because it was just deleted or
+   * its key has too many versions to search.
    */
   readonly state: 'current' | 'noncurrent' | 'kept' | 'part' | 'unknown';
   readonly versionId: string | null;

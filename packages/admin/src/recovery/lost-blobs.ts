@@ -11,7 +11,7 @@ import type { Call } from '../operation';
 /** Maximum blob ids per placement group held in memory to avoid counting a blob twice. */
 const GROUP_BLOBS_MAX = 1_000_000;
 
-/** Unreferenced blobs written between the surviving metadata's last entry and the recovery. */
+/** Blobs that are still on disk, but whose metadata was lost in a disaster recovery. */
 export interface LostBlobs {
   count: number;
   sizeBytes: number;
@@ -19,7 +19,7 @@ export interface LostBlobs {
   lastMs: number;
   /** Placement groups that hold lost blobs but are not in the cluster map. */
   readonly unknownGroups: number[];
-  /** False if a disk did not respond or a placement group hit the limit: more may be lost. */
+  /** False if `count` may be too low: a disk did not respond, or `GROUP_BLOBS_MAX` was reached. */
   isComplete: boolean;
 }
 
@@ -33,7 +33,7 @@ interface ShardLocation {
   readonly pgId: number;
 }
 
-/** Finds blobs whose metadata a disaster recovery lost. Lists only shards from the lost period. */
+/** Finds the blobs that are still on disk, but whose metadata a disaster recovery lost. */
 export async function findLostBlobs(source: Source, recovery: Recovery): Promise<LostBlobs> {
   const { metadata, storage, view, signal } = source;
   const map = view.map();

@@ -20,8 +20,8 @@ export const RECOVERY_OPERATIONS = {
   FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
     const source = await new ImportDocuments(call).sources.read(SOURCE);
-    // A restore can revive a finished import, which would then delete objects here that were since
-    // deleted at its source.
+    // Restored metadata may show a finished import from another S3 store as still running. Resuming
+    // it would delete our copies of the objects since deleted from that store.
     if (wasHeld && source !== null && !resumeImport)
       throw new StoreError('PRECONDITION_FAILED', {
         reason: `the metadata has an import from ${source.endpoint}, which would go on`,

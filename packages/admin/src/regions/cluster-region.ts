@@ -15,7 +15,7 @@ import type { Backlog, RecoveryPoint, RegionAccess } from './region-switch';
 export class ClusterRegion implements RegionAccess {
   readonly name: string;
   readonly #cluster: Pick<ClusterAccess, 'clock' | 'metadata' | 'map'>;
-  /** The region state after our last change, which the view may not show yet. */
+  /** The region state that we last wrote, which the cached cluster map may not show yet. */
   #changed: RegionState | null = null;
 
   /** @throws StoreError INVALID_ARGUMENT when the admin settings do not name the region */
@@ -38,8 +38,8 @@ export class ClusterRegion implements RegionAccess {
   }
 
   /**
-   * Publishes the region mode, so that gateways reject writes early. Then fences the region in
-   * every index group, which also stops gateways that have not seen the mode yet.
+   * Sets whether the region accepts writes: first in the cluster map, which gateways check, then in
+   * every index group, which also rejects writes from gateways with a stale map.
    */
   async setMode(mode: RegionState['mode']): Promise<void> {
     const { metadata } = this.#cluster;
@@ -63,7 +63,6 @@ export class ClusterRegion implements RegionAccess {
 
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
-    // Running totals, because buckets times rules times index groups can be millions.
     const totals = { versions: 0, bytes: 0, failedVersions: 0, sinceMs: null as number | null };
     await mapLimited(await listBuckets(this.#cluster), PARALLEL_MAX, async (bucket) => {
       const destinations = destinationsIn(bucket, to);
@@ -93,7 +92,7 @@ export class ClusterRegion implements RegionAccess {
       async ({ name, bucketId }) => {
         const responses = await queryIndexGroups(this.#cluster, 'GetRecoveryPoints', { bucketId });
         const points = responses.flat().filter(([region]) => region === from);
-        // Ignore recovery points in the future: they come from a wrong clock.
+        // Ignore claims that replication is complete up to a future time: a clock was wrong.
         const past = points.filter(([, ms]) => !isFutureDated(ms, this.#cluster.clock.wallMs()));
         const latestMs = Math.max(0, ...past.map(([, completeMs]) => completeMs));
         const isRevoked = points.some(([, , revokedMs]) => revokedMs >= latestMs);

@@ -22,20 +22,19 @@ import type { PlainStore, RemoteVersion } from './remote-versions';
 type Status = ReplicationState['status'] | undefined;
 
 /**
- * What the comparison says about a version:
+ * The result of comparing a version between this region and its replication destination:
  *
- * - `equal`: both regions have it, with the same bytes, attributes and position.
- * - `pending` or `failed`: that is the state of its copy, so it is not equal yet.
- * - `missing` or `different`: its copy should be there, and equal. Somebody may also have deleted
- *   it there by its id.
- * - `unverified`: a plain S3 store has too many versions of the key to look for this copy.
- * - `not-requested`: no rule has asked for a copy, for example because it is older than the rules.
- * - `outdated` or `hidden-here`: the same for the newest version of a key, or for a delete marker
- *   in that position, while the other side serves another version.
- * - `not-kept`: a plain S3 store keeps no versions of this key, so a newer copy has replaced it.
- * - `tags-unknown`: the copy is in a plain S3 store, which denies the request for its tags.
- * - `deleted-here` or `deleted-there`: the other region has a copy, or the original, of a version
- *   that was deleted by its id. Replication does not repeat such deletions (R-7).
+ * - `equal`: both have it, with the same bytes, attributes and place in the version order.
+ * - `pending` or `failed`: its replication has that status.
+ * - `missing` or `different`: it should have an equal copy, but the copy is absent or differs.
+ * - `unverified`: a third-party destination has too many versions of the key to find the copy.
+ * - `not-requested`: no replication rule applied to it, for example because it predates the rules.
+ * - `outdated`: like `not-requested`, but it is current here and the destination serves another.
+ * - `hidden-here`: like `outdated`, for a delete marker.
+ * - `not-kept`: an unversioned third-party destination has overwritten it with a newer copy.
+ * - `tags-unknown`: a third-party destination denies the request for the copy's tags.
+ * - `deleted-here` or `deleted-there`: it was deleted by version id on that side only, because such
+ *   deletions are not replicated (R-7).
  * - `written-there`: it was written in the other region, and is not here.
  */
 export type Verdict =
@@ -75,7 +74,7 @@ export interface ComparedSides {
  * version that is this far behind has no counterpart.
  */
 const UNPAIRED_MAX = 10_000;
-/** Maximum version ids of one key in a plain S3 store that are held in memory. */
+/** Most version ids per key held in memory when comparing with a third-party S3 store. */
 const COPY_IDS_MAX = 200_000;
 
 /**
@@ -100,9 +99,9 @@ export async function* compareVersions(
 }
 
 /**
- * Compares a bucket's versions with their replicas in a third-party S3 store. That store assigns
- * its own version ids and lists no attributes, so a version counts as copied if an id recorded at
- * replication is listed. The newest must be current there (R-24). Keeps one key's ids in memory.
+ * Compares a bucket's versions with their replicas in a third-party S3 store, which assigns its own
+ * version ids. A version counts as copied if the store lists an id that it returned when the
+ * version was replicated. A key's newest version must also be current there (R-24).
  */
 export async function* compareContents(
   here: AsyncIterable<VersionHead>,
@@ -131,8 +130,8 @@ export async function* compareContents(
     if (status !== undefined) {
       const judge = (listed: KeyContents): Verdict =>
         openVerdict(status) ?? verdictIn(listed, our, idsOf(our), isOverCopy);
-      // Relist the key: the bucket listing may be unordered or incomplete, and a needless repair
-      // would add duplicates.
+      // Confirm by listing this key alone, as the remote bucket listing may be unordered or
+      // incomplete. A version wrongly reported missing would be resent, and so duplicated.
       if (status === 'COMPLETED' && (contents.top === null || judge(contents) !== 'equal'))
         contents = await relisted(contents, store);
       verdict = judge(contents);
@@ -171,7 +170,6 @@ async function withAttributes(
   return hasTags === null ? { ...found, verdict: 'tags-unknown' } : found;
 }
 
-/** Refreshes `contents` from a listing of that key alone, unless that was done already. */
 async function relisted(contents: KeyContents, store: PlainStore): Promise<KeyContents> {
   const { key, isTopChecked, isRelisted } = contents;
   if (isRelisted) return contents;
@@ -179,7 +177,7 @@ async function relisted(contents: KeyContents, store: PlainStore): Promise<KeyCo
   return { ...listed, isTopChecked, isRelisted: true };
 }
 
-/** What a plain S3 store has under a key. */
+/** The versions of one key in a third-party S3 store. */
 interface KeyContents {
   readonly key: string;
   readonly top: ListedVersion | null;
@@ -215,7 +213,7 @@ function verdictIn(
   isOverCopy: boolean,
 ): Verdict {
   if (our.isDeleteMarker) {
-    // A marker that hides no replicated version may be absent: MinIO adds none to a missing key.
+    // The destination may lack a delete marker that would hide nothing there: MinIO skips those.
     if (!isOverCopy && (isTopChecked || top === null)) return 'equal';
     if (!hasMarker) return 'missing';
     return isTopChecked || top?.isDeleteMarker === true ? 'equal' : 'different';
@@ -226,12 +224,12 @@ function verdictIn(
   return isTopChecked || present.some((id) => id === top?.versionId) ? 'equal' : 'different';
 }
 
-/** True if the last copy has the id `null`, as MinIO assigns for keys that end in a slash. */
+/** True if the destination last stored it unversioned, as MinIO does for keys ending in a slash. */
 function isUnversioned(copyIds: readonly string[]): boolean {
   return copyIds.at(-1) === 'null';
 }
 
-/** True if the remote store's current version differs from ours, however it got there. */
+/** True if the remote's latest version is an object, and ours is deleted or has another ETag. */
 function servesOther(top: ListedVersion | null, our: VersionHead): boolean {
   return top !== null && !top.isDeleteMarker && (our.isDeleteMarker || top.etag !== our.etag);
 }
@@ -308,7 +306,7 @@ class Pairing {
     return [{ our: our.version, their: their.version, isInOrder }];
   }
 
-  /** Evicts and returns the oldest unpaired versions until each side has at most `limit`. */
+  /** Removes and returns versions found in only one region, leaving at most `limit` per region. */
   #takeRest(limit: number): readonly Pair[] {
     const ours = takeFirst(this.#ours, this.#ours.size - limit);
     const theirs = takeFirst(this.#theirs, this.#theirs.size - limit);
@@ -359,7 +357,7 @@ function openVerdict(status: Status): Verdict | null {
   return status === 'FAILED' ? 'failed' : null;
 }
 
-/** Attributes that may differ between regions. `replica`, the origin, is compared separately. */
+/** Version attributes that may legitimately differ between regions. */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'changed',
   'encryption',
@@ -400,7 +398,7 @@ function differencesOf(
   ];
 }
 
-/** Compares two replica origins, ignoring the arrival time. */
+/** True if two replicas were copied from the same source version. */
 function isSameOrigin(a: ReplicaOrigin, b: ReplicaOrigin): boolean {
   const compared = ['region', 'versionId', 'sequence', 'lastModifiedMs'] as const;
   return compared.every((name) => a[name] === b[name]);
@@ -419,7 +417,6 @@ function expectedCopy(
   return decodeReplicaHeader(header) as ReplicaAttributes;
 }
 
-/** Reads a list one version ahead. */
 class Lookahead<Version extends { readonly key: string }> {
   readonly #versions: AsyncIterator<Version>;
   /** The peeked version. Null at the end of the list; undefined if not read yet. */

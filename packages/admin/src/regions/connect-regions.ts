@@ -16,9 +16,9 @@ export interface RegionEndpoint extends Pick<AdminCaller, 'call'> {
 }
 
 /**
- * Asks each endpoint for its region. `notes` say why regions count as unreachable. A single
- * endpoint also yields its replication peers as unreachable, so that a switch never looks complete
- * while another region still takes writes.
+ * Asks each endpoint for its region. The returned `notes` say why regions count as unreachable. If
+ * only one endpoint is given, the regions that it replicates with are added as unreachable.
+ * Otherwise a failover could look complete while one of them still takes writes.
  *
  * @throws StoreError when an endpoint refuses the credentials, or two lead to the same region
  */
@@ -29,7 +29,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
   if (repeated !== undefined) throw invalidArgument(`the region ${repeated} is named twice`);
   const peers = new Set(contacts.flatMap(({ found }) => found?.peers ?? []));
   const missing = [...peers].filter((name) => !names.includes(name));
-  // Recovery points are keyed by region name, so infer an unreachable one's name by elimination.
+  // Infer an unreachable region's name by elimination, to look up how far it had replicated.
   const isUnambiguous = missing.length === 1 && names.length === endpoints.length - 1;
   const [inferred] = isUnambiguous ? missing : [];
   const omitted = endpoints.length === 1 ? missing : [];
@@ -37,7 +37,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
     if (found === null) return unreachable(inferred ?? endpoint.label);
     return {
       name: found.name,
-      // The cached state is enough: a failover reads it only before it changes any region's mode.
+      // Not refreshed after `setMode`, because a failover reads the state only before calling that.
       state: () => Promise.resolve(found.state),
       async setMode(mode) {
         await retrying(() => endpoint.call('SetRegionMode', { mode }), clock);
@@ -60,7 +60,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
 
 async function contact(endpoint: RegionEndpoint, clock: Clock) {
   try {
-    // Retry on overload: a busy region is not lost, and must be fenced.
+    // Retry on overload: a busy region still takes writes, so a failover must not skip it.
     const isBusy = (error: StoreError): boolean => error.code === 'OVERLOADED';
     const asked = retrying(() => endpoint.call('GetRegion', {}), clock, isBusy);
     return { endpoint, found: await withTimeout(asked, CONTACT_TIMEOUT_MS, clock), note: null };
@@ -75,7 +75,7 @@ async function contact(endpoint: RegionEndpoint, clock: Clock) {
   }
 }
 
-/** Repeats an idempotent call, so that a gateway that restarts does not interrupt a switch. */
+/** Retries an idempotent call, so that a gateway restart does not abort a region failover. */
 async function retrying<Result>(
   call: () => Promise<Result>,
   clock: Clock,

@@ -17,7 +17,7 @@ export interface Backlog {
 
 export interface RecoveryPoint {
   readonly bucket: string;
-  /** The region that sent the copies. */
+  /** The source region of the replication. */
   readonly from: string;
   /** Every change that region `from` acknowledged before this time has arrived. 0 if unknown. */
   readonly completeMs: number;
@@ -28,7 +28,7 @@ export interface RegionAccess {
   readonly name: string;
   /** Returns the region's mode and epoch, or null if it does not respond. */
   state(): Promise<RegionState | null>;
-  /** Sets the region mode. Resolves once no write that the mode forbids can commit. */
+  /** Makes the region active or passive. Resolves once no write forbidden by that can commit. */
   setMode(mode: RegionState['mode']): Promise<void>;
   backlog(to: string): Promise<Backlog>;
   /** Returns each local bucket's recovery point for replication from region `from`. */
@@ -38,14 +38,14 @@ export interface RegionAccess {
 /** The state of a region that a failover or switchover has switched away from. */
 export interface FormerRegion {
   readonly name: string;
-  /** Its unreplicated changes. Null if the region was unreachable, and may still accept writes. */
+  /** The region's unreplicated changes. Null if it is unreachable, and so was not fenced. */
   readonly backlog: Backlog | null;
 }
 
 export interface SwitchReport {
   readonly active: string;
   readonly former: readonly FormerRegion[];
-  /** The new active region's recovery points for the regions that did not respond. */
+  /** Per bucket, the time up to which each unreachable region's writes have reached `active`. */
   readonly recoveryPoints: readonly RecoveryPoint[];
 }
 
@@ -62,11 +62,11 @@ const CAUGHT_UP_MS = 10_000;
 const POLL_MS = 1_000;
 
 /**
- * Makes `to` the only region that takes writes, at once. First fences the other regions that
- * respond, so that two regions never take writes, and reports what has not arrived.
+ * Makes `to` the active region without waiting for replication. First stops writes in the other
+ * regions that respond. Reports the writes that they have not yet replicated to `to`.
  *
  * @throws StoreError NOT_FOUND; UNAVAILABLE when `to` does not respond. Nothing has changed then.
- *   Any later error says that it may have left no region active.
+ *   Other errors may leave no region active, and say so.
  */
 export async function failOver(
   regions: readonly RegionAccess[],
@@ -87,12 +87,12 @@ export async function failOver(
 }
 
 /**
- * Makes `to` the only region that takes writes, and loses nothing: waits until the copies have
- * almost caught up, stops the writes, waits for the last copies, and goes on in `to`.
+ * Makes `to` the only writable region, without data loss: waits until replication has almost caught
+ * up, stops writes, waits for the rest, and enables writes in `to`.
  *
- * @throws StoreError NOT_FOUND; UNAVAILABLE when a region does not respond; TIMEOUT when the copies
- *   do not arrive in time. The regions that took writes before then do so again, except `to`.
- *   If that rollback fails, the error says so.
+ * @throws StoreError NOT_FOUND; UNAVAILABLE when a region does not respond; TIMEOUT when
+ *   replication takes too long. On failure, regions other than `to` become writable again if they
+ *   were before. If that rollback fails, the error says so.
  */
 export async function switchOver(
   regions: readonly RegionAccess[],
@@ -107,14 +107,14 @@ export async function switchOver(
     if (state === null) throw unresponsive(region.name);
     if (state.mode === 'active') active.push(region);
   }
-  // Make the target passive first: if it was down during a failover, it still accepts writes.
+  // First block writes in region `to`: if it missed an earlier failover, it is still active.
   if (active.length > 0) await target.setMode('passive');
   const { clock } = tools;
   const isCaughtUp = ({ versions, sinceMs }: Backlog): boolean =>
     versions === 0 || (sinceMs !== null && clock.wallMs() - sinceMs < CAUGHT_UP_MS);
   const isEmpty = ({ versions }: Backlog): boolean => versions === 0;
   await waitForCopies(others, { to, deadlineMs, isEnough: isCaughtUp }, tools);
-  // A rollback fences the target only if we tried to activate it, since it may be unreachable.
+  // Regions to make passive again if the switch fails: `target`, once we try to activate it.
   const toFence: RegionAccess[] = [];
   try {
     for (const region of others) await region.setMode('passive');
@@ -137,7 +137,7 @@ async function rollBack(toFence: readonly RegionAccess[], toActivate: readonly R
   }
 }
 
-/** Adds to the error of an interrupted region switch that possibly no region accepts writes. */
+/** Extends an interrupted failover's error with a warning that all regions may be read-only. */
 function interrupted(error: unknown): unknown {
   if (!(error instanceof StoreError)) return error;
   const detail = {

@@ -22,16 +22,16 @@ import type { ListedVersion, S3ClientResponse, S3Call } from '@azimuth/s3-protoc
 const ATTEMPTS_MAX = 5;
 const RETRY_MS = 1_000;
 
-/** A version in another Azimuth region, as its replica listing describes it. */
+/** An object version as listed by another Azimuth region. */
 export interface RemoteVersion extends Omit<
   ListedVersion,
   'isLatest' | 'lastModifiedMs' | 'replicaHeader'
 > {
-  /** The attributes that a copy of this version has. */
+  /** The version's attributes, in the form that replication sends to another region. */
   readonly attributes: ReplicaAttributes;
 }
 
-/** The lookups that a comparison makes in a plain S3 store, besides listing the bucket. */
+/** Reads from a third-party S3 store, to compare replicated versions with their originals. */
 export interface PlainStore {
   versionsOf(key: string): AsyncIterable<ListedVersion>;
   /** True if the remote copy `copyId` has the version's legal hold and at least its retention. */
@@ -97,7 +97,7 @@ function versionPages(remote: RemoteBucket, prefix: string) {
   );
 }
 
-/** True if the copy has the version's tags; null if denied. No request if it never had tags. */
+/** True if the remote copy has the same tags as `head`; null if reading its tags is denied. */
 async function hasTagsOf(remote: RemoteBucket, head: VersionHead, copyId: string) {
   const ours = new Map(Object.entries(head.tags));
   if (ours.size === 0 && head.changed === undefined) return true;

@@ -13,9 +13,9 @@ const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
 
 /**
- * Requeues the replicas that a comparison finds missing, different or failed. From the first gap
- * until `finish`, even across a crash, a stored marker keeps the bucket from claiming a recovery
- * point (a time up to which everything is replicated).
+ * Requeues the versions whose replica is missing, different or failed. From the first such version
+ * until `finish`, even across a crash, a stored marker keeps the bucket from reporting a time up to
+ * which everything is replicated.
  */
 export class CopyRepair {
   readonly #cluster: ViewedCluster;
@@ -37,7 +37,7 @@ export class CopyRepair {
     this.#destination = destination;
   }
 
-  /** Queues a version for repair if its verdict needs one. Call it in comparison order. */
+  /** Queues a version for repair if its verdict needs one. Add a key's versions newest first. */
   async add({ verdict, key, versionId }: VersionVerdict): Promise<void> {
     if (!REPAIRED.has(verdict)) return;
     if (!this.#hasGap) await this.#record(true);
@@ -70,7 +70,7 @@ export class CopyRepair {
     await metadata.root('SaveBucketScan', { ...at, revision: scan.revision, ...progress });
   }
 
-  /** Requeues the batch oldest first, because a plain S3 store orders versions by arrival. */
+  /** Requeues versions for replication oldest first, as other S3 stores order them by arrival. */
   async #requestBatch(): Promise<void> {
     await mapLimited([...this.#batch], KEYS_IN_PARALLEL, async ([key, versionIds]) => {
       for (const versionId of versionIds.reverse()) await this.#request(key, versionId);

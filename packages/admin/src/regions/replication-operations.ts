@@ -14,14 +14,14 @@ import { replicationReports } from './replication-status';
 import { destinationsOf, verifyCopies } from './verify-copies';
 
 const REQUEST = { bucket: text, timeLimitSeconds };
-/** Input of a comparison. Without `destination`, it covers every rule's destination. */
+/** Selects the replicas to compare with their source bucket. Default: all destinations. */
 const COMPARED = { bucket: text, destination: text.optional() };
 
-/** The first state machine version that lets a bucket accept future-dated replicas. */
+/** The first state machine version that can accept replicated objects dated in the future. */
 const HORIZON_APPLY_VERSION = 28;
 /**
- * The last day for which a bucket accepts future-dated replicas. It is bounded because version
- * sequence numbers derive from the time, and exceed the safe integer range in 2109.
+ * The latest date that incoming replicas may carry, if their source's clock ran ahead. It is capped
+ * because version sequence numbers derive from the time, and exceed the safe integer range in 2109.
  */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
@@ -38,12 +38,12 @@ const FAULTS: readonly Verdict[] = [
 export interface ComparisonTotals {
   /** True when no replica is pending, failed, missing, different, outdated or unverified. */
   readonly isEqual: boolean;
-  /** For a repair: the number of versions that it requeued for replication. */
+  /** How many versions were requeued for replication; undefined if they were only compared. */
   readonly requested: number | undefined;
   readonly versions: Partial<Record<Verdict, number>>;
 }
 
-/** A comparison reports each version that is not equal, and then the totals. */
+/** A call that streams each version lacking a verified, equal replica, then counts by verdict. */
 type Comparison = Call<{ readonly destination: string } & (VersionVerdict | ComparisonTotals)>;
 
 export const REPLICATION_OPERATIONS = {
@@ -72,7 +72,7 @@ export const REPLICATION_OPERATIONS = {
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
 };
 
-/** Has the curator queue a bucket's versions for replication. Waits only for the queuing. */
+/** Runs a scan that queues a bucket's versions for replication. Does not wait for the copies. */
 async function request(
   call: Call,
   input: Fields<typeof REQUEST>,

@@ -44,7 +44,7 @@ async function reportOf(
     .map(({ purpose, startedMs, result }) => ({
       purpose,
       startedMs,
-      /** The versions that the scan has queued for replication so far. */
+      /** The existing versions queued for replication so far. */
       requested: result ?? { versions: 0, bytes: 0 },
     }));
   const oldest = backlog.oldest.map((copy) => ({

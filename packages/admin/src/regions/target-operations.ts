@@ -14,11 +14,11 @@ import type { Call, Fields } from '../operation';
 
 const BUCKET_NAME = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const REGION_NAME = /^[a-z0-9-]{1,32}$/;
-/** Maximum replication targets per bucket. Bounds their document and the work per version. */
+/** Maximum replication targets per bucket. */
 const TARGETS_MAX = 32;
 
 const TARGET = { bucket: text, destination: text };
-/** A target as an operator states it: `destination` is a bucket at `endpoint`. */
+/** The input that defines a replication target: the bucket `destination` at `endpoint`. */
 const STATED_TARGET = {
   ...TARGET,
   endpoint: text,
@@ -42,10 +42,10 @@ export const TARGET_OPERATIONS = {
 };
 
 /**
- * Adds or replaces the target for a destination bucket.
+ * Sets the endpoint and credentials used to replicate to a destination bucket.
  *
- * @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT for a wrong setting;
- *   PRECONDITION_FAILED when somebody else changes the targets at the same time.
+ * @throws StoreError BUCKET_NOT_FOUND; INVALID_ARGUMENT for a wrong setting; PRECONDITION_FAILED
+ *   after a concurrent change.
  */
 async function setTarget(call: Call, input: Fields<typeof STATED_TARGET>) {
   const { bucket: name, destination, secretKey, ...stated } = input;
@@ -68,7 +68,7 @@ async function setTarget(call: Call, input: Fields<typeof STATED_TARGET>) {
 }
 
 /**
- * Removes a target.
+ * Removes a bucket's replication target: the endpoint and credentials for `destination`.
  *
  * @throws StoreError BUCKET_NOT_FOUND; NOT_FOUND; INVALID_ARGUMENT while a rule uses the target;
  *   PRECONDITION_FAILED as `setTarget`.
@@ -90,7 +90,7 @@ async function removeTarget(call: Call, { bucket: name, destination }: Fields<ty
   await storeTargets(call, bucket, targets);
 }
 
-/** Replaces a bucket's targets. @throws StoreError PRECONDITION_FAILED on a concurrent change */
+/** Sets a bucket's replication targets. @throws StoreError PRECONDITION_FAILED on a lost race */
 export function storeTargets(
   cluster: WithMetadata,
   bucket: BucketRecord,

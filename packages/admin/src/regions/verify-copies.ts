@@ -18,10 +18,10 @@ import { listedVersions, plainStore, remoteVersions } from './remote-versions';
 const IDLE_TIMEOUT_MS = 30_000;
 
 /**
- * Compares all versions of a bucket with those of a destination of its rules.
+ * Compares all versions of a bucket with their copies at one replication destination.
  *
- * @throws StoreError INVALID_ARGUMENT when the destination has no target, or
- *   the root key is missing; the errors of the metadata client and of `remoteVersions`
+ * @throws StoreError INVALID_ARGUMENT when the destination has no endpoint configured, or no root
+ *   key decrypts its credentials; the errors of the metadata client and of `remoteVersions`
  */
 export async function* verifyCopies(
   cluster: ViewedCluster & Pick<ClusterAccess, 'network' | 'clock' | 'rootKey'>,

@@ -7,7 +7,7 @@ import { DAY_MS, windowDaysOf } from '@azimuth/s3-protocol';
 import type { Call } from '../operation';
 
 const STEPS_MAX = 60;
-/** Maximum writers named in a bucket's change history. A tenant can create any number of them. */
+/** Most principals named in a bucket's change history. The rest are grouped as `others`. */
 const AUTHORS_MAX = 100;
 const OTHER_AUTHORS = 'others';
 

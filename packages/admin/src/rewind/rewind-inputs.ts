@@ -23,7 +23,7 @@ export function requireTime(time: string): number {
   );
 }
 
-/** The bucket that has the name now, or else the deleted one. @throws as `deletedBucket` */
+/** Finds the live bucket that matches `named`, or else a deleted one. @throws as `deletedBucket` */
 export async function bucketOrDeleted(
   call: WithMetadata,
   named: Named,

@@ -23,7 +23,7 @@ const ORDER = { bucket: text, to: text, prefix: keyText.default('') };
 type Rewind = ReturnType<typeof describe>;
 
 export const REWIND_OPERATIONS = {
-  /** Dry run of a rewind. Reports each key whose version is gone; the result has the first few. */
+  /** Dry run of a point-in-time restore. Streams each key whose needed version no longer exists. */
   PreviewRewind: reads(ORDER, async (call: Call<{ readonly gone: string }>, input) => {
     const { bucket, toMs, exactSinceMs } = await checkOrder(call, input);
     const query = { bucketId: bucket.bucketId, prefix: input.prefix, toMs, rewindMs: null };
@@ -77,8 +77,8 @@ export const REWIND_OPERATIONS = {
 };
 
 /**
- * Validates a request to rewind a bucket to a past time. If versions from that time are no longer
- * retained, `exactSinceMs` is the earliest time that can be restored exactly; otherwise null.
+ * Validates a request to restore a bucket to a past time. The returned `exactSinceMs` is null if
+ * that time's versions are all retained, and otherwise the earliest time for which they are.
  */
 async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const toMs = requireTime(input.to);
@@ -91,8 +91,8 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const forgottenMs = Math.max(...(await queryIndexGroups(call, 'GetForgottenTime', { bucketId })));
   if (toMs >= forgottenMs) return { bucket, toMs, exactSinceMs: null };
   if (bucket.versioning !== 'unversioned') return { bucket, toMs, exactSinceMs: forgottenMs };
-  // Keys whose overwritten versions are gone look newly created, so the rewind would delete them.
-  // Without versioning, that could not be undone.
+  // A key whose old versions are gone seems not to have existed at `toMs`, so restoring to that
+  // time would delete it. Without versioning, that could not be undone.
   throw invalidArgument(
     'the bucket has no record of what was overwritten or deleted at that time',
     `choose ${exactDate(forgottenMs)} or a later time`,
@@ -100,8 +100,8 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
 }
 
 /**
- * Rejects a time whose versions are not all imported yet. Versioned writes do not wait for a key's
- * older versions, so a rewind would mistake the key for a new one, and delete it.
+ * Rejects a rewind to a time whose versions are not all imported yet. A client may write a key
+ * before its older versions arrive. The rewind would take that key for a new one, and delete it.
  */
 async function requireImportedHistory(call: Call, bucket: BucketRecord, toMs: number) {
   if (!isImporting(bucket) || bucket.versioning === 'unversioned') return;

@@ -52,14 +52,14 @@ export const WINDOW_OPERATIONS = {
       );
     },
   ),
-  /** Sets the recovery window for all buckets that have none of their own. */
+  /** Sets how long deleted versions stay recoverable in buckets without a setting of their own. */
   SetDefaultRecoveryWindow: writes({ days, yes: flag }, async (call, input) => {
     const before = (await defaultWindow(call).read(DEFAULT_WINDOW)) ?? 0;
     return changeWindow(call, { ...input, scope: DEFAULT_WINDOW, before, after: input.days }, () =>
       defaultWindow(call).update(DEFAULT_WINDOW, () => input.days || null),
     );
   }),
-  /** Cancels the pending shortening of a bucket's recovery window; with no bucket, of every one. */
+  /** Cancels scheduled cuts to how long deleted data stays recoverable. Default: all buckets. */
   CancelRecoveryWindowChanges: writes(
     { ...BUCKET_OR_DELETED, bucket: text.optional() },
     async (call, { bucket, id }) => {
@@ -74,7 +74,7 @@ export const WINDOW_OPERATIONS = {
   ListRecoveryWindows: reads({}, listWindows),
   /** Restores a deleted bucket's settings. It is empty until a rewind restores its objects. */
   UndeleteBucket: writes(UNDELETE, undelete),
-  /** Erases the versions of a key that the recovery window retains. Live versions stay. */
+  /** Erases a key's deleted and overwritten versions that are still recoverable. */
   PurgeKey: { ...writes(PURGE, purge), needsLocalCaller: true },
 };
 
@@ -82,19 +82,19 @@ function defaultWindow(call: Call): Documents<number> {
   return new Documents(call, RECOVERY_WINDOW);
 }
 
-/** The requests to shorten a recovery window that are not due yet. */
+/** Delayed requests to shorten how long deleted versions stay recoverable. */
 export function pendingWindows(call: Call): Documents<PendingWindow> {
   return new Documents(call, PENDING_WINDOW);
 }
 
-/** A recovery window change. `before` and `after` are in days, with the default resolved. */
+/** A change of how long deleted versions stay recoverable. `before` and `after` are in days. */
 type WindowChange = RootCommands['RequestRecoveryWindow']['args'] & {
   readonly before: number;
   readonly after: number;
   readonly yes: boolean;
 };
 
-/** Changes a recovery window. Without the cluster secret, shortening is delayed until `dueMs`. */
+/** Sets how long deleted data stays recoverable. A remote caller's reduction takes effect later. */
 async function changeWindow(call: Call, change: WindowChange, setNow: () => Promise<unknown>) {
   const { scope, before, after } = change;
   if (after < before && !change.yes)
@@ -116,7 +116,7 @@ async function changeWindow(call: Call, change: WindowChange, setNow: () => Prom
   return { days: after, dueMs: null };
 }
 
-/** Lists deleted buckets, and those with a recovery window or with versions retained by one. */
+/** Lists deleted buckets, and those that keep, or are set to keep, deleted versions recoverable. */
 async function listWindows(call: Call) {
   const { accounts } = await readAccounts(call);
   const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
@@ -141,7 +141,7 @@ async function listWindows(call: Call) {
       pending: pendingOf(bucket.bucketId, windowMsOf(bucket, call.view)),
       kept: required(usages[index], 'usage').kept,
       deletedMs,
-      /** When a deleted bucket stops being restorable. Versions deleted before it expire sooner. */
+      /** When a deleted bucket stops being restorable; null if it is not deleted. */
       untilMs: deletedMs && deletedMs + windowMsOf(bucket, call.view),
     };
   });
@@ -161,7 +161,7 @@ async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
     hint: 'give it a free name; the command takes that with --as',
   });
   if ((await call.metadata.queryRoot('GetBucket', { name })) !== null) throw taken;
-  // Unfence the bucket first, so that an interrupted call can be retried.
+  // Unblock writes before undeleting: once the bucket is back, a failed call cannot be retried.
   await overIndexGroups(call.view, (groups) =>
     mapLimited(groups, PARALLEL_MAX, (group) =>
       call.metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }),
@@ -189,7 +189,7 @@ async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
     const query: Listing['args'] = { ...address, from };
     const page = await metadata.queryIndex(group, 'ListKeptOfKey', query, { signal });
     const versions = page.versions.map(({ sequence, serial }) => ({ sequence, serial }));
-    // PurgeVersions may stop early, so read a page again until it is empty.
+    // PurgeVersions may remove only some versions, so advance the cursor only on an empty page.
     if (versions.length > 0) {
       const args = { ...address, versions };
       purged = sumAmounts([purged, await metadata.index(group, 'PurgeVersions', args)]);

@@ -8,7 +8,7 @@ import { rootLeaderOf } from '../metadata-status';
 type ClockSummary = ReturnType<typeof summarizeClocks>;
 
 export function summarizeClocks(statuses: readonly MetadataStatus[]) {
-  // Use only the leader's report: a follower that is catching up mistakes its lag for a clock jump.
+  // Ask only the leader: a lagging follower mistakes the old times in its log for a clock jump.
   const jump = rootLeaderOf(statuses)?.clock?.jump ?? null;
   const isDowntime = statuses.every(({ clock }) => clock?.jump?.isDowntime !== false);
   return {
@@ -20,7 +20,7 @@ export function summarizeClocks(statuses: readonly MetadataStatus[]) {
   };
 }
 
-/** The clock skews and jumps that make a cluster `degraded`. A jump due to downtime does not. */
+/** Lists clock skews and jumps, except an apparent jump caused by the cluster having been off. */
 export function clockProblems({ jump, skewed }: ClockSummary) {
   const skews = skewed.map(({ nodeId, skewMs }) => ({
     reason: `the clock of ${nodeId} is ${durationOf(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} the others`,
@@ -33,8 +33,8 @@ export function clockProblems({ jump, skewed }: ClockSummary) {
 }
 
 /**
- * A notice that expiry is delayed because the clock advanced while the cluster was down, and the
- * new time is not trusted yet. `summary` is undefined from a server of release 1.0.
+ * Returns the notice that data expires late until the time that passed during a cluster downtime is
+ * confirmed as real. Servers of release 1.0 send no `summary`.
  */
 export function downtimeNotice(summary: ClockSummary | undefined): string[] {
   const jump = summary?.jump;

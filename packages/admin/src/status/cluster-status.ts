@@ -100,9 +100,9 @@ export function summarizeCluster(responses: ClusterResponses) {
     storage,
     placementGroups: countGroups(map),
     slots: slotWorkOf(map),
-    /** Placement groups that lost more disks than they have parity shards, unless acknowledged. */
+    /** Placement groups with more lost disks than parity, unless an operator accepted the loss. */
     groupsBeyondParity: countBeyondParity(map),
-    /** The losses that all data survives now. */
+    /** How many further zone and node failures the cluster can take without losing data. */
     durability: map === null ? null : durabilityStatement({ ...responses, map }),
     backlog: {
       ...countOutboxEntries(sum),
@@ -133,9 +133,8 @@ export function summarizeCluster(responses: ClusterResponses) {
 }
 
 /**
- * Unreadable shard slots by placement group. Their shards count as missing until the disk returns.
- * Entirely unavailable ONEZONE_IA groups are omitted: the class allows that, and no disk can tell
- * whether they hold any object.
+ * Lists, per placement group, the shard positions whose disk is unreadable. Omits ONEZONE_IA groups
+ * with no readable disk: that class need not survive a zone outage, and the group may be empty.
  */
 export function unreadableSlots(map: ClusterMap) {
   return unreadable.get(map, '', () => findUnreadableSlots(map));
@@ -144,7 +143,6 @@ export function unreadableSlots(map: ClusterMap) {
 const unreadable = new TopologyCache<ReturnType<typeof findUnreadableSlots>>();
 
 function findUnreadableSlots(map: ClusterMap) {
-  // Skip emptied or written-off placement groups: they hold no blobs, even if no disk can say so.
   return [...map.groups.values()]
     .filter((group) => !isVacant(map, group))
     .map((group) => ({

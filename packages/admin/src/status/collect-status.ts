@@ -55,8 +55,8 @@ export function readRepair({ metadata }: ClusterAccess): Promise<RepairRecord | 
 }
 
 /**
- * Estimates the shards on unreadable disks. Each blob has one shard in every slot of its placement
- * group, so the fullest readable slot gives the count. Others may lack some shards.
+ * Estimates the number of shards on unreadable disks. Each disk of a placement group should hold
+ * one shard per blob, so it is assumed to have as many as the group's fullest readable disk.
  */
 async function countUnreadableShards(
   { storage }: ClusterAccess,
@@ -76,7 +76,7 @@ async function countUnreadableShards(
   return counts.every((count) => count !== null) ? sumOf(counts) : null;
 }
 
-/** Shard counts from the readable disks of some placement groups; null for an unresponsive disk. */
+/** Returns shard counts by readable disk of `groups`, then by group. Null for a silent disk. */
 export async function countShardsOn(
   storage: ClusterAccess['storage'],
   map: ClusterMap,

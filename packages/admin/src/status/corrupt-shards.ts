@@ -7,13 +7,12 @@ import type { MetadataStatus } from '@azimuth/records';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** Most corrupt shards per disk to look up in the metadata. With more, all are assumed live. */
+/** Limit per disk on the corrupt shards that are checked for belonging to an existing object. */
 const FINDINGS_MAX = 1_000;
 
 /**
- * Counts the corrupt shards that still protect data, by disk. Shards of deleted objects and stray
- * copies on the wrong disk are ignored. A disk has no entry if it reports no corrupt shards, if its
- * query failed, or if we cannot tell for every corrupt shard whether an object refers to it.
+ * Counts the corrupt shards of live objects by disk, ignoring stray copies on the wrong disk. Omits
+ * a disk that reports no corrupt shards, or whose count cannot be determined.
  */
 export async function countCorruptShards(
   cluster: Pick<ClusterAccess, 'metadata' | 'storage'>,

@@ -16,7 +16,7 @@ import type { OutboxEntry } from '@azimuth/records';
 import { raftGroupsOf, votersOf } from '../metadata-status';
 import type { MetadataResponses } from '../metadata-status';
 
-/** Maximum entries shown of a long list. The totals count all entries. */
+/** Most placement groups that the durability report lists individually. */
 const GROUPS_SHOWN_MAX = 200;
 export const BLOBS_SHOWN_MAX = 20;
 
@@ -32,18 +32,18 @@ export type GroupAtRisk = ReturnType<typeof groupAtRisk>;
 export type BlobAtRisk = ReturnType<typeof degradedBlobs>[number];
 export type MetadataDurability = ReturnType<typeof metadataDurability>[number];
 
-/** Durability of all placement groups with one profile. `losses` is that of the weakest. */
+/** Durability of the placement groups with one erasure profile, judged by the weakest of them. */
 export interface ProfileDurability extends LossStatement {
   readonly profile: string;
   readonly isReduced: boolean;
   /** True if each placement group lies in one zone (class ONEZONE_IA) and is lost with it. */
   readonly isOneZone: boolean;
   readonly groups: number;
-  /** Maximum shard slots that one placement group has in each zone. */
+  /** By zone, the most shards of one stripe that any placement group puts there. */
   readonly slotsByZone: Readonly<Record<string, number>>;
 }
 
-/** The input for a durability statement. Null means that a query got no response. */
+/** The cluster state from which to compute how many zone and node failures the data survives. */
 export interface DurabilityInputs extends MetadataResponses {
   readonly map: ClusterMap;
   readonly repairs: RepairSample | null;
@@ -58,9 +58,8 @@ export interface RepairSample {
 }
 
 /**
- * Computes what the whole cluster survives, from its weakest placement group and Raft group. Pure.
- * `losses` covers the metadata and all data that is spread over the zones. The fields about blobs
- * are null when an index group does not respond.
+ * Computes how many zone and node failures the cluster survives, from its weakest placement group
+ * and Raft group. Data stored in a single zone is reported separately. Pure.
  */
 export function durabilityStatement(responses: DurabilityInputs) {
   const { map, repairs } = responses;
@@ -80,7 +79,7 @@ export function durabilityStatement(responses: DurabilityInputs) {
     ...ofGroups,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
-    /** How many of the blobs queued for repair were inspected. `losses` ignores the others. */
+    /** How many of the blobs queued for repair were inspected. This report ignores the others. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
   };
@@ -156,8 +155,8 @@ const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
 /** The placement groups below normal protection, weakest first. */
 function degradedGroups(map: ClusterMap, kinds: readonly Kind[]) {
-  // Reduced redundancy counts only while a placement group takes writes. After that, its blobs are
-  // reported separately, as waiting to be rewritten at full redundancy.
+  // A reduced-redundancy placement group is listed as degraded only while it takes writes. After
+  // that, its blobs are reported separately, as waiting to be rewritten at full redundancy.
   const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
     backfill !== null ||
     (isReduced && state === 'active') ||

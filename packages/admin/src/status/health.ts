@@ -37,7 +37,7 @@ export interface CheckedStatus extends ClusterStatus {
 
 const PROBLEMS_MAX = 10;
 const RECOVERY = 'see docs/operations/recovery.md';
-/** Advice suffix. A server that refuses to start explains why only in its own output. */
+/** Appended to advice to start a server, as only its own output says why it refuses to start. */
 const IF_REFUSED = 'and read what it prints if it refuses';
 
 export function healthOf(status: CheckedStatus): Health {
@@ -219,10 +219,7 @@ function faultsOf(status: CheckedStatus): Problem[] {
   ];
 }
 
-/**
- * Reports a zone with so many Raft voters that losing it would lose the quorum. `azimuth server`
- * gives up a surplus vote by itself, but a statically configured node must be removed by hand.
- */
+/** Reports a zone with so many Raft voters that losing it would lose the quorum. */
 function crowdedZoneOf({ metadata }: CheckedStatus): Problem[] {
   const spare = surplusVoter(metadata);
   if (spare === undefined) return [];
@@ -242,7 +239,7 @@ function workOf(status: CheckedStatus): Problem[] {
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    // With two zones, waiting cannot finish re-striping, so `limitOf` advises a third zone instead.
+    // A two-zone cluster does not heal this by itself. `limitOf` advises it to add a zone.
     ...when(
       backlog.restripeEntries > 0 && zones.length !== 2,
       `${blobs} to re-stripe after an outage`,
@@ -256,7 +253,7 @@ function when(isSo: boolean, reason: string, advice: string): Problem[] {
   return isSo ? [{ reason, advice }] : [];
 }
 
-/** What in a healthy cluster's topology keeps it from surviving more failures. */
+/** Explains what limits a healthy cluster's fault tolerance: zones, parity or metadata quorum. */
 function limitOf({ zones, metadata }: CheckedStatus, durability: DurabilityStatement): Problem {
   if (zones.length < 3) {
     const reason = `it has only ${counted(zones.length, 'zone')}`;

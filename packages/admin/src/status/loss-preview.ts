@@ -79,7 +79,7 @@ export function afterLoss(
     metadataNodes: now.statuses.length - statuses.length,
     usedBytes: sumOf(reported.filter(({ diskId }) => isLost(diskId)).map((disk) => disk.usedBytes)),
     groupsHit: hit.length,
-    /** Placement groups left unreadable, including ONEZONE_IA ones, which `survival` omits. */
+    /** How many placement groups would become unreadable, including single-zone ones. */
     groupsUnreadable: sumOf(unreadable.map(({ groups }) => groups.length)),
   };
 }

@@ -18,12 +18,11 @@ export interface OutageStatus {
   /** `hold-down`: the node responds, but the cluster keeps it out because it failed too often. */
   readonly reason: 'down' | 'hold-down' | 'maintenance';
   /**
-   * For a hold-down: time until the node returns to service, if it stays up. Otherwise: time
-   * until the cluster starts to rebuild its shards on other disks; 0 when it has started. Null when
-   * only the return of the node, or an operator, can end the outage.
+   * If the node is kept out for flapping: time until it returns to service. Otherwise: time until
+   * its shards start to be rebuilt elsewhere, 0 if they have, or null if that is not automatic.
    */
   readonly leftMs: number | null;
-  /** The number of recent failures if the node is kept out for flapping; otherwise null. */
+  /** The node's number of recent failures if `reason` is `hold-down`; otherwise null. */
   readonly downs: number | null;
   /** Approximate bytes stored in this zone or node; null when no node reports its usage. */
   readonly bytes: number | null;
@@ -36,7 +35,7 @@ interface LeaderResponse {
   readonly nowMs: number;
 }
 
-/** Lists the storage nodes that are out, by zone. Pure. */
+/** Lists current outages of storage nodes and of entire zones. Pure. */
 export function outagesOf(response: LeaderResponse): OutageStatus[] {
   const { map, leader } = response;
   return map.settings.zones.flatMap((zone) => {
@@ -114,8 +113,8 @@ function usedBytes(
 }
 
 /**
- * Share of the repair work that must wait, from 0 to 1, by bytes. A shard must wait when its target
- * disk is out, or when too few other shards are readable. Null when the work is unknown. Pure.
+ * Fraction of the bytes to repair that must wait, because the shard's target disk is not writable,
+ * or fewer than k other shards are readable. Null when the work is unknown. Pure.
  */
 export function waitingShare(
   map: ClusterMap,
@@ -138,7 +137,7 @@ export function waitingShare(
   return total === 0 ? 0 : waiting / total;
 }
 
-/** Counts the queued blobs that lack more shards than they have parity; null if unknown. */
+/** Counts the repair queue's blobs with more missing shards than parity ones; null if unknown. */
 export function blobsBeyondRepair(
   map: ClusterMap | null,
   entries: readonly OutboxEntry[] | undefined,

@@ -13,7 +13,7 @@ import { isOnServer } from './loss-preview';
 /** Cache TTL of the overview, by health level. A node failure invalidates the cache at once. */
 const CACHE_TTL_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
 const ACTIVITY_TTL_MS = 10_000;
-/** Cache TTL of the replication lag: a minimum, and a time per bucket, since each costs queries. */
+/** The replication lag is cached for `least` + `ofBucket` × buckets: each bucket costs queries. */
 const LAG_TTL_MS = { least: 20_000, ofBucket: 500 };
 /** Timeout for reading the replication lag, so that it cannot delay the overview. */
 const LAG_WAIT_MS = 2_000;
@@ -25,7 +25,7 @@ class CachedResult<Result> {
   get(clock: Clock, stamp: string, read: () => Promise<Result>, ttlMs: (result: Result) => number) {
     const { untilMs = 0 } = this.#known ?? {};
     const isCurrent = this.#known?.stamp === stamp && clock.monotonicMs() < untilMs;
-    // While a read is in flight (`untilMs` is Infinity), share it even if `stamp` has changed.
+    // Share a read in flight (`untilMs` is Infinity), even if the cache key has changed.
     if (this.#known !== undefined && (isCurrent || untilMs === Infinity)) return this.#known.result;
     const known = { result: read(), stamp, untilMs: Infinity };
     known.result.then(
@@ -117,7 +117,6 @@ async function readState(call: Call) {
   };
 }
 
-/** Summarizes the replication lag of all buckets. */
 async function readLag({ metadata, view, clock }: Call) {
   const cluster = { metadata, indexGroups: indexGroupsOf(view.map()) };
   const hasRules = [...view.buckets()].some((bucket) => replicationOf(bucket) !== null);

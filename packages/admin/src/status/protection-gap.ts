@@ -3,7 +3,7 @@ import { isChanging } from '@azimuth/records';
 
 import type { ClusterStatus } from './cluster-status';
 
-/** Maximum apply lag in entries. A replica further behind stalls commits if another stops. */
+/** Most log entries by which a Raft replica may lag and still count as caught up. */
 const APPLY_LAG_MAX = 1_000;
 
 /** Returns why it is not yet safe to stop a zone; null when any one zone may stop now. Pure. */

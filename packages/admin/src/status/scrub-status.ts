@@ -41,7 +41,7 @@ export function summarizeScrub(map: ClusterMap, responses: readonly DiskScrubPro
       /** When the slowest disk is expected to finish its scrub; null if no disk has reported. */
       expectedEndMs:
         byDisk.length === 0 ? null : Math.max(...byDisk.map((disk) => disk.expectedEndMs)),
-      /** The oldest end of a complete scrub; null until every disk has finished one. */
+      /** The earliest of the disks' last scrub completion times; null if any disk has none. */
       lastCompleteMs: disks.length === 0 || ends.length < disks.length ? null : Math.min(...ends),
       corruptShards: sumOf(byDisk.map((disk) => disk.corruptShards)),
       byDisk,

@@ -48,7 +48,7 @@ export const DEFAULT_CONDITIONS: OperatingConditions = {
   groups: null,
 };
 
-/** The default profiles. Profiles that do not fit the machines are skipped. */
+/** The erasure codes compared by default. Those that do not fit the hardware are skipped. */
 const CANDIDATES: readonly Profile[] = [
   { k: 1, m: 2 },
   { k: 2, m: 1 },
@@ -64,7 +64,6 @@ const CANDIDATES: readonly Profile[] = [
 export interface PlanRequest {
   readonly hardware: Hardware;
   readonly conditions: OperatingConditions;
-  /** Origin of `repairBytesPerSecond`. */
   readonly repairSpeedFrom: 'assumed' | 'given' | 'measured';
   /** The profiles to compare. Empty selects the default profiles that fit. */
   readonly profiles: readonly Profile[];
@@ -84,7 +83,7 @@ export function planLayouts(request: PlanRequest) {
       .map((profile) => forecastLayout(profile, hardware, conditions))
       .sort(cheapestFirst),
     oneZone: forecastOneZone(placed, request),
-    /** Requested profiles that do not fit the machines. */
+    /** The requested erasure profiles (k+m) that the given hardware cannot support, and why. */
     refused: checked.flatMap(({ profile, problem }) =>
       problem === null || profiles.length === 0 ? [] : [{ profile: nameOf(profile), problem }],
     ),
@@ -92,8 +91,8 @@ export function planLayouts(request: PlanRequest) {
 }
 
 /**
- * Durability forecasts for the single-zone profiles that derive from the multi-zone `profiles` and
- * fit the machines. In each result, `beside` names the multi-zone profiles that it derives from.
+ * Forecasts the durability of single-zone storage. Its k+m scheme depends on the multi-zone one, so
+ * each result lists in `beside` which of `profiles` lead to it.
  */
 function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }: PlanRequest) {
   const found = new Map<string, { readonly profile: Profile; readonly beside: string[] }>();
@@ -158,7 +157,7 @@ export function parseProfile(text: string): Profile {
   return { k, m };
 }
 
-/** Applies `name=value` settings to the conditions. @throws StoreError INVALID_ARGUMENT */
+/** Overrides fields of `conditions` from `name=value` texts. @throws StoreError INVALID_ARGUMENT */
 export function withSettings(
   conditions: OperatingConditions,
   settings: readonly string[],

@@ -43,7 +43,7 @@ const LEADERS = {
   dryRun: flag,
 };
 const SPLIT = { to: z.int().min(1).max(INDEX_GROUPS_MAX), dryRun: flag, wait: flag };
-/** The log entry to skip. With `all`, later entries with the same error are skipped too. */
+/** A log entry on which a Raft group has halted. `all` also skips later ones that fail alike. */
 const ENTRY = { group: text, index: z.int().positive(), all: flag };
 
 export const METADATA_OPERATIONS = {
@@ -71,7 +71,7 @@ async function listNodes(call: Call) {
   return source.metadataNodes.map((node) => ({
     ...node,
     isReachable: statuses.some(({ nodeId }) => nodeId === node.nodeId),
-    /** The Raft groups it votes in now. Differs from `groups` during a membership change. */
+    /** The Raft groups in which the node currently votes. */
     votesIn: groups
       .filter(({ voters }) => voters.some(({ nodeId }) => nodeId === node.nodeId))
       .map(({ name }) => name),
@@ -143,7 +143,7 @@ function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {
   return metadata.intend({ kind: 'lead', ...domain, mayLead }, input.dryRun, IN_TIME);
 }
 
-/** Makes all replicas of a halted Raft group skip an entry, and reports each skipped entry. */
+/** Skips the entry on which a Raft group halted; with `all`, also later ones that fail alike. */
 async function skipEntry(call: Call<HaltedGroup>, { group, index, all }: Fields<typeof ENTRY>) {
   const findHalt = async (): Promise<HaltedGroup | undefined> => {
     const { statuses } = await queryMetadataNodes(call, HALT_TIMEOUT_MS);

@@ -27,7 +27,7 @@ const PLAN = {
   voters: count,
   /** Erasure profiles to compare, such as `4+2`. */
   profiles: z.array(text).default([]),
-  /** Operating conditions, as `name=value`. */
+  /** Overrides of the durability model's assumptions, such as `diskAfr=0.02`. */
   conditions: z.array(text).default([]),
   repairBytesPerSecond: z.number().positive().optional(),
   /** Time to measure the speed of running repairs; 0 does not measure. */
@@ -40,8 +40,8 @@ export type PlanInput = Fields<typeof PLAN>;
 
 export const PLAN_OPERATIONS = {
   /**
-   * Completes a request with the machines, the profiles and the repair speed of the cluster. The
-   * caller runs `planLayouts` itself, because a large model would hold up a server.
+   * Returns the input for `planLayouts`, with this cluster's hardware, erasure profiles and repair
+   * speed. The client runs that computation, because it could stall a server.
    */
   GetPlanRequest: reads(PLAN, async (call, input): Promise<PlanRequest> => {
     const map = call.view.map();

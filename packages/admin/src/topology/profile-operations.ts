@@ -23,7 +23,7 @@ const CHANGE = { profile, wait: flag };
 /** Conversion progress: how many placement groups still have another erasure profile. */
 export interface ConversionStep {
   readonly groupsLeft: number;
-  /** Why the conversion is waiting for free space, or null. */
+  /** Describes the lack of free space that blocks re-encoding; null if there is none. */
   readonly obstacle: string | null;
 }
 
@@ -59,9 +59,9 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
   return forecast;
 }
 
-/** Reports conversion progress. @throws StoreError INVALID_ARGUMENT if the profile changes again */
+/** Reports re-encoding progress. @throws StoreError INVALID_ARGUMENT if `to` is superseded */
 async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
-  /** The last progress step. Null until the view has the new profile. */
+  /** The progress last reported. Null until our cluster map shows the new erasure profile. */
   let last: ConversionStep | null = null;
   for (;;) {
     const map = call.view.map();

@@ -53,7 +53,7 @@ export function resolveName(map: ClusterMap, { scope, name }: FailureDomain): st
   });
 }
 
-/** A topology forecast with `warnings`, which are optional because a 1.0.0 server sends none. */
+/** The predicted effects of a topology change. A 1.0.0 server sends no `warnings`. */
 type ChangeForecast = TopologyForecast & { readonly warnings?: readonly string[] };
 
 /** Forecasts the effects of the change, based on the current map and disk usage. */
@@ -69,8 +69,8 @@ export async function forecastChange(
 }
 
 /**
- * Commits the change if the forecast shows no problems. If another change is committed in between,
- * it computes the forecast again, because both changes together may cause a problem.
+ * Commits a topology change if a dry run (`forecastChange`) finds no problems. If another change
+ * commits in between, it repeats the dry run, because the two together may be unsafe.
  *
  * @throws StoreError INVALID_ARGUMENT with `detail.reason` when the change is refused.
  */
@@ -155,10 +155,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   };
 }
 
-/**
- * True if writes can avoid these disks: an active placement group of full copies, which accepts
- * objects of any size, uses none of them.
- */
+/** True if an active replicated placement group avoids these disks. It can take any write. */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));

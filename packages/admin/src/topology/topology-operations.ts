@@ -75,7 +75,7 @@ export const TOPOLOGY_OPERATIONS = {
     await setZoneMayLead(call, zone, false);
   }),
   ResumeZone: writes({ zone: text }, async (call, { zone }) => {
-    // End the maintenance last, so that a retry after a crash repeats both steps.
+    // End the maintenance last: an interrupted upgrade resumes only a zone still in maintenance.
     await setZoneMayLead(call, zone, true);
     await commitChange(call, { scope: 'zone', name: zone, kind: null });
   }),
@@ -150,7 +150,7 @@ async function rolloutState(call: Call) {
   };
 }
 
-/** Returns a `report` for a poll: it leaves out a step that equals the one before. */
+/** Wraps a progress callback so that it skips consecutive duplicates. */
 function whenChanged(report: (step: TopologyStep) => Promise<void>) {
   let last: TopologyStep | undefined;
   return async (step: TopologyStep): Promise<void> => {

@@ -4,7 +4,7 @@ import { PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
 const POLL_MS = 500;
-/** Maximum wait for shard uploads before a zone's maintenance. Cut-off ones go to other zones. */
+/** Maximum wait for a zone's in-flight shard uploads to finish before its maintenance. */
 const UPLOADS_WAIT_MS_MAX = 60_000;
 
 export interface ZoneUploads {

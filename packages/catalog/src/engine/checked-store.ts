@@ -19,7 +19,7 @@ const READ_SIZE = 1_000;
 
 interface RecordFilter {
   passes(key: Buffer, content: Buffer): boolean;
-  /** Returns the next key that may pass the filter, or null if a seek is not worthwhile. */
+  /** Given a rejected key, returns the key to seek to, or null to continue sequentially. */
   skipFrom(key: Buffer): Buffer | null;
 }
 
@@ -32,11 +32,11 @@ export interface StateDigest {
 /**
  * The records of a state machine, on top of a store that is not trusted.
  *
- * S1 Every value carries a CRC-32C over key and value. Each read verifies it, so that wrong bytes
- *    from LevelDB are detected and never served.
+ * S1 Every value carries a CRC-32C over key and value, which each read verifies.
  * S2 Changes collect in memory. One atomic write stores them together with the applied index. `get`
  *    also sees changes that are not written yet.
- * S3 The digest depends only on the sequence of changes, not on how entries were grouped in writes.
+ * S3 Replicas compare `digest`, a running hash of all changes. So it depends only on the sequence
+ *    of changes, not on how they were batched into writes.
  */
 export class CheckedStore {
   readonly #store: KeyValueStore;
@@ -96,7 +96,7 @@ export class CheckedStore {
     this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
-  /** Buffers a write outside the digest that replicas compare, so its content may differ. */
+  /** Buffers a write that may differ between replicas: the digest that they compare omits it. */
   putUnchained(key: Buffer, content: Uint8Array): void {
     this.#changes.set(key.toString('latin1'), { key, value: withChecksum(key, [content]) });
   }
@@ -143,7 +143,7 @@ export class CheckedStore {
   }
 
   /**
-   * Returns the first written records of a range; fewer than `limit` only at its end.
+   * Returns the first `limit` records of a range, or all if fewer. Ignores buffered writes.
    *
    * @throws StoreError STATE_CORRUPT
    */
@@ -162,14 +162,14 @@ export class CheckedStore {
     }
   }
 
-  /** Reads the next oldest inline bodies, and verifies them. @throws StoreError STATE_CORRUPT */
+  /** `KeyValueStore.nextOldBodies`, with checksums verified. @throws StoreError STATE_CORRUPT */
   nextOldBodies(query: OldBodiesQuery): readonly KeyValuePair[] | null {
     const pairs = this.#store.nextOldBodies?.(query);
     const all = pairs?.map(([key, value]) => [key, verifiedContent(key, value)] as const);
     return all?.filter((pair) => this.filter?.passes(...pair) ?? true) ?? null;
   }
 
-  /** Visits all written records of a range, in order. @throws StoreError STATE_CORRUPT */
+  /** Visits a range in key order, ignoring buffered changes. @throws StoreError STATE_CORRUPT */
   async readAll(keys: KeyRange, visit: (key: Buffer, content: Buffer) => void): Promise<void> {
     const range = this.range(keys);
     try {
@@ -202,7 +202,7 @@ function withChecksum(key: Buffer, pieces: readonly Uint8Array[]): Buffer {
   return value;
 }
 
-/** Returns the content of a change. It never left this process, so its checksum is not verified. */
+/** Strips the checksum from a pending write's value, unverified because it never left memory. */
 function contentOf({ value }: KeyValueOperation): Buffer | null {
   return value === null ? null : value.subarray(0, value.length - CHECKSUM_BYTES);
 }

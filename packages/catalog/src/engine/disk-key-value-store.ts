@@ -44,10 +44,7 @@ export class DiskKeyValueStore implements KeyValueStore {
     this.#database = database;
   }
 
-  /**
-   * Opens `directory`, which is created if absent. `onDiscard` receives the reason when old content
-   * was removed. During a flush, LevelDB has two write buffers in memory.
-   */
+  /** Opens or creates the store. Wipes a corrupt one, and passes the reason to `onDiscard`. */
   static async open(
     context: KvContext,
     directory: string,
@@ -164,8 +161,8 @@ export class DiskKeyValueStore implements KeyValueStore {
     try {
       markStoreCorrupt(this.#files, this.#directory);
     } catch (error) {
-      // `close` retries writing the corruption marker. If that fails too, the shutdown counts as
-      // unclean, which also rebuilds the store.
+      // The next startup still rebuilds the store: either `close` manages to mark it as corrupt, or
+      // `close` fails, which counts as an unclean shutdown.
       if (!isResourceExhaustion(error)) throw error;
     }
   }
@@ -190,8 +187,8 @@ export function markStoreCorrupt(files: FileSystem, directory: string): void {
 }
 
 /**
- * Translates a LevelDB error to a StoreError. Corruption is treated like a failure of our own
- * checksums. After ENOSPC, LevelDB must be reopened, and then still has all earlier writes.
+ * Translates a LevelDB error to a StoreError. After DISK_FULL, LevelDB must be reopened, and then
+ * still has all earlier writes.
  */
 function namedFailure(error: unknown): unknown {
   if (isCorruptionError(error)) return new StoreError('STATE_CORRUPT', { store: 'level' }, error);

@@ -8,7 +8,7 @@ export interface KeyValueOperation extends KvOperation {
   readonly isReplacement?: boolean;
 }
 
-/** Arguments of `NextOldBodies`, which scans the value files for the oldest inline bodies. */
+/** Arguments of the query for the oldest object data that is stored inline in the metadata. */
 export type OldBodiesQuery = IndexQueries['NextOldBodies']['args'];
 
 export type KeyValuePair = readonly [key: Buffer, value: Buffer];
@@ -40,8 +40,8 @@ export interface StoreFiles {
 }
 
 /**
- * The store for the records of a state machine: ordered, atomic, not trusted. It need not be
- * durable while it is open, because a snapshot and the log can restore everything. But a write must
+ * The ordered store for a state machine's records. Callers must verify what they read. It need not
+ * be durable while open, because a snapshot and the log can restore everything. But a write must
  * never be visible in part, not even after a crash. Every read and write may throw StoreError
  * STATE_CORRUPT.
  */

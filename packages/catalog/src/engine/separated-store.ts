@@ -21,15 +21,15 @@ import {
 } from './value-files';
 import type { FoundValue, LargeValue, ValueFile, ValueReference } from './value-files';
 
-/** Key prefixes of body and part records, the two kinds that may hold inline object data. */
+/** First key byte of the records that may hold inline data: of an object, or of a part. */
 const BODY_KIND = 'd'.charCodeAt(0);
 const PART_KIND = 'p'.charCodeAt(0);
 const VALUE_BYTES_MIN = 512;
-/** One write moves at most this many bytes out of a file that is mostly garbage. */
+/** Most live bytes that one garbage collection step copies out of a mostly dead value file. */
 const COLLECT_BYTES_MAX = 256 * 1024;
 /** Number of garbage collection steps in one `reclaim` call. Log entries wait during the call. */
 const RECLAIM_STEPS = 32;
-/** Bytes that one `nextOldBodies` call reads. The call blocks the apply loop. */
+/** Bytes read per search for inline object data to move to blobs. Raft apply waits for it. */
 const OLD_BODIES_BYTES = 512 * 1024;
 
 const INLINE_TAG = 0;
@@ -37,7 +37,7 @@ const REFERENCE_TAG = 1;
 const INLINE = Buffer.from([INLINE_TAG]);
 const REFERENCE = Buffer.from([REFERENCE_TAG]);
 
-/** Value file statistics, after all other keys: [FF][file u32] → [end offset u48, live u48]. */
+/** One record per value file, sorted last: [FF][file u32] → [end offset u48, live bytes u48]. */
 const FILE_RECORDS: KeyRange = { from: Buffer.from([0xff]), to: Buffer.alloc(6, 0xff) };
 const FILE_RECORD_BYTES = 12;
 const FORMAT_KEY = Buffer.from([0xff, 0, 0, 0, 0]);
@@ -53,16 +53,14 @@ export interface SeparatedStoreOptions {
 }
 
 /**
- * Keeps large values outside an ordered store: they are appended to files, and the store holds
- * their positions (WiscKey, FAST '16). The log, tables and compaction of the store then do not
- * carry bodies.
+ * Keeps large values out of an LSM store, so that compaction does not rewrite them: they are
+ * appended to files, and the store holds their positions (WiscKey, FAST '16).
  *
- * F1 A value is in its file before the store refers to it. Neither is synced before the store is
- *    closed, because the content of a store that was not closed is not used. A snapshot has its
- *    own links to the files, and syncs them.
- * F2 A file is removed only when the store refers to nothing in it and no
- *    reader from before that moment is open. A scan of the records of the file, or clearing the
- *    store, proves that the store does not refer to it.
+ * F1 A value is in its file before the store refers to it. Neither is synced until close, because
+ *    after a crash the store is rebuilt from a Raft snapshot and the log. A snapshot has its own
+ *    hard links to the files, and syncs them.
+ * F2 A file is removed only after a scan of its records, or clearing the store, has proved it
+ *    unreferenced, and all readers opened before that proof are closed.
  * F3 The number of live bytes of a file is written with every change to the file. It only decides
  *    which files are worth a scan.
  */
@@ -76,7 +74,7 @@ export class SeparatedStore implements KeyValueStore {
   /** Unreferenced files, oldest first. Each stays while a reader that could see it is open. */
   #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
-  /** The cursor of `nextOldBodies`: a value file number and an offset. */
+  /** File number and offset at which the oldest-first scan of inline object data resumes. */
   #walk = { number: 0, offset: 0 };
   #scan: { readonly file: ValueFile; offset: number } | null = null;
 
@@ -109,7 +107,7 @@ export class SeparatedStore implements KeyValueStore {
 
   async #restore(base: StoreFiles, files: readonly KeptFile[]): Promise<void> {
     await this.clear();
-    // F1: link the value files before restoring the store that refers to them.
+    // F1: link the files with the large values first, because the base store points into them.
     await this.#files.link(files.filter(({ name }) => isValueFile(name)));
     await base.restore(files.filter(({ name }) => !isValueFile(name)));
     if (!(await this.#load())) throw new StoreError('STATE_CORRUPT', { store: 'values' });
@@ -129,7 +127,7 @@ export class SeparatedStore implements KeyValueStore {
         batch.push(operation);
         continue;
       }
-      // `#forget` costs a read, so call it only for operations that may remove an existing value.
+      // Releasing the key's old value costs a read, so do it only if the key may already exist.
       if (value === null || key[0] === PART_KIND || operation.isReplacement === true)
         this.#forget(key);
       if (value === null) batch.push({ key, value });
@@ -210,7 +208,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Loads the value file statistics. Returns false if the base store is new or corrupt. */
+  /** Loads each value file's size and live bytes. False if the database is new or corrupt. */
   async #load(): Promise<boolean> {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
@@ -242,7 +240,7 @@ export class SeparatedStore implements KeyValueStore {
     } finally {
       await reader.close();
     }
-    // Treat files that the store does not list as empty: a crash left them, possibly torn.
+    // A value file without a metadata record is a crash leftover, possibly torn. Treat it as empty.
     for (const file of unknown) file.endOffset = FILE_HEADER_BYTES;
   }
 
@@ -284,7 +282,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Writes `batch` to the base store, with the statistics of each touched value file (F3). */
+  /** Writes `batch` atomically with the size and live bytes of each file that it affects (F3). */
   async #writeBase(batch: KeyValueOperation[]): Promise<void> {
     for (const file of this.#touched) {
       const value = Buffer.allocUnsafe(FILE_RECORD_BYTES);
@@ -337,8 +335,8 @@ export class SeparatedStore implements KeyValueStore {
   #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
-      // Skip the file that `nextOldBodies` is reading to move its bodies to blobs. File order is
-      // age order, so copying them to the active file would make them look new.
+      // Do not compact the file that `nextOldBodies` is scanning for old objects to move to storage
+      // nodes. It judges age by file order, so objects copied to the newest file would look new.
       if (file.number === this.#walk.number && this.#walk.offset < file.endOffset) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };
     }

@@ -6,7 +6,7 @@ import type { CheckedRange, CheckedStore } from './checked-store';
 
 export const ALL_RECORDS = { from: Buffer.from([0x00]), to: Buffer.from([0xff]) };
 const RECORDS_PER_READ = 500;
-/** Number of scan results retained for comparison with peers. */
+/** How many recent hashes of the full state are kept for comparison with other replicas. */
 const RECENT_MAX = 4;
 
 interface StateScanOptions {
@@ -17,15 +17,14 @@ interface StateScanOptions {
 }
 
 /**
- * Reads every record of a group in the background and computes a sum that does not depend on their
- * order. The digest of the changes proves that replicas applied the same changes. Only this sum
- * proves that they still have the results: LevelDB may lose a record or return an older one, and no
- * checksum fails.
+ * Computes an order-independent hash of all records of a Raft group in the background, for replicas
+ * to compare. Hashing changes as they are applied is not enough: LevelDB may later lose a record or
+ * return an older one without failing any checksum.
  *
- * C1 Replicas must read the state of the same index. A scan therefore begins before the first entry
- *    whose time is in another period than the time of the previous entry. In a group without new
- *    entries the state does not change, so a scan may begin at any moment.
- * C2 The view contains its own index, because the record of the applied index is part of it.
+ * C1 Replicas must scan at the same log index. So a scan begins just before an entry whose
+ *    timestamp falls in a new interval of `periodMs`. An idle group's state does not change, so its
+ *    scan may begin at any moment.
+ * C2 A scan reads the applied index from the same snapshot as the records, so the two match.
  */
 export class StateScan {
   readonly #records: CheckedStore;
@@ -39,12 +38,12 @@ export class StateScan {
     this.#options = options;
   }
 
-  /** The index and hash of the latest completed scans, oldest first. */
+  /** The Raft log index and state hash of each recent full scan of the records, oldest first. */
   get recent(): readonly StateMark[] {
     return this.#recent;
   }
 
-  /** True if a scan period boundary lies between the times of two consecutive log entries (C1). */
+  /** True if two consecutive log entries' times fall in different intervals of `periodMs` (C1). */
   isDue(beforeMs: number, afterMs: number): boolean {
     const { periodMs } = this.#options;
     return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);
@@ -57,8 +56,8 @@ export class StateScan {
   }
 
   /**
-   * Hashes the view that {@link begin} opened, awaiting `throttle` after each batch. Returns null
-   * if no view is open, or if the store was replaced meanwhile.
+   * Hashes all records of the snapshot taken by {@link begin}, awaiting `throttle` after each
+   * batch. Returns null if there is no snapshot, or if the store was replaced meanwhile.
    *
    * @throws StoreError STATE_CORRUPT
    */

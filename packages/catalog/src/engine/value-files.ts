@@ -11,7 +11,7 @@ export interface ValueReference {
   readonly file: number;
   readonly offset: number;
   readonly sizeBytes: number;
-  /** The last four bytes of the value. */
+  /** The checksum of key and content, copied from the last four bytes of the stored value. */
   readonly checksum: number;
 }
 
@@ -34,15 +34,18 @@ export interface ValueFile {
   endOffset: number;
   /** Bytes of records that the store refers to. */
   liveBytes: number;
-  /** How many readers had been created when the file became unreferenced; null until then. */
+  /**
+   * Null while the store references the file. Afterwards, the number of readers created until then.
+   * Those may still read the file, so it is deleted only once they have all closed.
+   */
   emptiedAt: number | null;
 }
 
 /**
  * Append-only files of large values, `values-<number>`. Little-endian: magic(8) · number u32 ·
- * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Snapshots
- * share the files, also those of other nodes. So only the process that created a file appends to
- * it.
+ * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Only the
+ * process that created a file appends to it. A file found at startup may also be part of a
+ * snapshot, even of one received from another node.
  */
 export class ValueFiles {
   readonly #disk: LogDisk;
@@ -83,12 +86,12 @@ export class ValueFiles {
     return file === this.#active;
   }
 
-  /** Keeps new value files from reusing `number`, which the store may still refer to. */
+  /** Keeps new files from reusing `number`: records may point to it even if its file is gone. */
   reserveNumber(number: number): void {
     this.#lastNumber = Math.max(this.#lastNumber, number);
   }
 
-  /** The files that the store may refer to. */
+  /** The value files that database records may still point into. */
   list(): readonly StateFile[] {
     const used = this.all().filter((file) => file.emptiedAt === null && usedBytes(file) > 0);
     return used.map(({ number, endOffset }) => {
@@ -97,7 +100,7 @@ export class ValueFiles {
     });
   }
 
-  /** Hard-links a snapshot's value files into this empty set. @throws StoreError STATE_CORRUPT */
+  /** Fills this empty store with hard links to snapshot files. @throws StoreError STATE_CORRUPT */
   async link(files: readonly StateFile[]): Promise<void> {
     for (const { name, address } of files) {
       const number = required(parseName(name), 'number');
@@ -114,7 +117,6 @@ export class ValueFiles {
     this.#active = null;
   }
 
-  /** Seals the active file if it has values and `isDue` returns true for it. */
   sealIf(isDue: (file: ValueFile) => boolean): void {
     const file = this.#active;
     if (file !== null && usedBytes(file) > 0 && isDue(file)) this.seal();
@@ -250,7 +252,7 @@ export function decodeReference(bytes: Buffer): ValueReference {
   };
 }
 
-/** The last four bytes of a value are its checksum, over key and content. */
+/** Reads the CRC32C of key and content that is appended to every stored value. */
 function checksumOf(value: Buffer): number {
   return value.readUInt32LE(value.length - 4);
 }

@@ -28,11 +28,11 @@ const SCAN_PAGE_BLOBS = 1_000;
 /**
  * Records which version or part references each blob.
  *
- * B1 A blob is referenced by exactly one record, in the index group of its index slot.
+ * B1 A blob is referenced by exactly one record, in the index group that its id maps to.
  * B2 A blob can be committed only while it is younger than BLOB_COMMIT_AGE_MAX_MS. An older blob
  *    without a reference therefore never gets one and may be collected. See `LogTime.blobFenceMs`.
- * B3 A blob that loses its reference enters the garbage outbox in the same apply.
- * B4 A blob that is marked as lost keeps its reference, and has no work in the outboxes.
+ * B3 A blob that loses its reference is queued for deletion by the same log entry.
+ * B4 A blob that is marked as lost keeps its reference, and has no background work queued.
  */
 export class BlobReferences {
   readonly #records: CheckedStore;
@@ -73,7 +73,7 @@ export class BlobReferences {
     }
   }
 
-  /** Adds the new blobs of a record, and the repair and restripe work that they need. */
+  /** Records new blobs, and queues repairs for those written with less than full redundancy. */
   add(data: Pick<CommittedData, 'blobs' | 'missing'>, owner: BlobOwner, nowMs: number): void {
     for (const blob of data.blobs) {
       this.own(blob, owner);
@@ -127,7 +127,7 @@ export class BlobReferences {
     };
   }
 
-  /** Returns the earliest blob creation time ≥ `fromMs`. About one seek per used index slot. */
+  /** Returns the earliest creation time ≥ `fromMs` of a referenced blob; null if there is none. */
   async firstCreatedMs(fromMs: number): Promise<number | null> {
     let firstMs: number | null = null;
     let slot = 0;
@@ -137,7 +137,7 @@ export class BlobReferences {
       if (pair === undefined) break;
       const { blobId } = decodeBlobReference(pair[1]).blob;
       slot = indexSlotOfBlob(blobId);
-      // The seek may have landed in a later index slot, before `fromMs`. Seek again in that slot.
+      // Ids sort by hash slot, then time. An older blob is in a later slot, so seek again there.
       if (createdMsOfBlob(blobId) < fromMs) continue;
       firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));
       slot += 1;

@@ -19,7 +19,7 @@ import type { Meter } from './meter';
 import { bucketBytes, plainKey, shareKey } from './record-keys';
 import type { OwnedSlots } from './splits/owned-slots';
 
-/** A bucket's state in one index group: its write fence and its usage counts. */
+/** A bucket's usage counts in one index group, and whether its deletion is blocking writes. */
 export interface BucketUsage {
   /** Identifies the bucket deletion attempt that blocks writes (`FenceBucket`); 0 if none does. */
   readonly fenceMark: number;
@@ -32,18 +32,18 @@ export interface BucketUsage {
    * because other regions may still have that version (O2).
    */
   readonly deletedMs: number;
-  /** The last index group split that these counts reflect. After another, they are recomputed. */
+  /** The number of the Raft group's last split when usage was counted. Splits force a recount. */
   readonly split: number;
-  /** Byte accounting. A command starts it, so all replicas begin counting at the same entry. */
+  /** The bucket's byte count. Absent until the `StartMeter` command enables counting. */
   readonly meter?: Meter | undefined;
-  /** Count and size of the removed versions that the recovery window retains. */
+  /** Count and size of the deleted or overwritten versions that are kept for undelete. */
   readonly kept: Amount;
   /**
-   * The largest amount by which a version's sort timestamp is ahead of its creation time (O2). A
-   * point-in-time read can skip versions that sort more than this after the requested time.
+   * Versions are ordered by a timestamp that can be later than their creation time (O2). This is
+   * the largest such gap, so a read as of time t can skip versions ordered after t + `leadMs`.
    */
   readonly leadMs: number;
-  /** Point-in-time reads before this time may miss versions, whose removal left no record. */
+  /** When a version was last removed without a trace. Reads as of earlier times may miss it. */
   readonly forgottenMs: number;
   /** When a replicated or imported version last arrived. Only those can arrive out of order. */
   readonly replicaMs: number;
@@ -101,7 +101,7 @@ interface UsageChange {
   readonly uploads?: number;
   readonly bytes?: number;
   readonly kept?: Amount;
-  /** `leadMs` and `forgottenMs` are not deltas: each replaces the stored value if greater. */
+  /** Bounds for point-in-time reads. This and `forgottenMs` merge by maximum, not by addition. */
   readonly leadMs?: number;
   readonly forgottenMs?: number;
   /** Set if the added version was replicated from another region. */
@@ -110,8 +110,8 @@ interface UsageChange {
 }
 
 /**
- * Stores each bucket's usage counts, in total and per index slot. The per-slot shares keep the
- * counts exact right after an index group split, which itself touches no bucket.
+ * Stores each bucket's usage counts, in total and per index slot (a hash partition of the keys).
+ * When an index group splits, each half derives its new totals from the slots that it owns.
  */
 export class BucketUsageStore {
   readonly #records: CheckedStore;
@@ -151,7 +151,7 @@ export class BucketUsageStore {
       .map((slot) => this.#share(shareKey('N', bucketId, slot)))
       .reduce(addShares, NO_SHARE);
     const meter = usage.meter && {
-      // Daily usage and reservations cannot be split by key, so the parent index group keeps them.
+      // After a split, the original group keeps all daily usage and quota reservations.
       ...(isChild ? newMeter(false) : usage.meter),
       bytes,
       revision: usage.meter.revision + 1,
@@ -160,12 +160,12 @@ export class BucketUsageStore {
     return { ...usage, versions, uploads, meter, split, kept, metadataBytes };
   }
 
-  /** Persists a bucket's totals after a split, so that reads need not sum them per index slot. */
+  /** Stores a bucket's usage after a Raft group split, so that reads need not recompute it. */
   settle(bucketId: string): void {
     this.#write(bucketId, this.read(bucketId));
   }
 
-  /** Deletes a bucket's usage counters for an index slot that moved to another index group. */
+  /** Deletes a bucket's usage counters for a hash partition that moved to another index group. */
   dropShare(key: Buffer): void {
     const [versions, , , keptVersions] = this.#share(key);
     this.#counters.versions -= versions + keptVersions;
@@ -225,7 +225,7 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Read the totals before changing the index slot's counts: after a split, `read` sums those.
+    // Read first: `read` may recompute from the counts updated below, and count the change twice.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = addShares(this.#share(ofSlot), [
@@ -247,7 +247,7 @@ export class BucketUsageStore {
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
-      // A bucket cannot be rewound to before `forgottenMs`, so never let it lie in the future.
+      // Cap at now: point-in-time restores to any time before `forgottenMs` are impossible.
       forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
       payer: usage.payer,
@@ -261,7 +261,7 @@ export class BucketUsageStore {
       this.#write(bucketId, { ...usage, payer: { account, scope } });
   }
 
-  /** Updates the bucket's metadata bytes for `count` changed records. Null means no record. */
+  /** Adds `count` records' size change to bucket usage. A null `before` or `after` is 0 bytes. */
   charge(
     { bucketId, key, address }: { bucketId: string; key: string; address: Buffer },
     before: Partial<VersionAttributes> | null,
@@ -326,8 +326,8 @@ function addShares(a: Share, b: Share): Share {
 }
 
 /**
- * Returns the time up to which each region's writes have been replicated here. If our clock stepped
- * back, resets these times, which would otherwise cover versions not yet written.
+ * Returns the time up to which each region's writes have been replicated here. Resets them if our
+ * clock stepped back: a time in the future would claim that upcoming writes have already arrived.
  */
 function validRecoveryPoints(
   { recoveryPoints, replicaMs }: BucketUsage,

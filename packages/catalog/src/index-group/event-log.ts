@@ -23,7 +23,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, plainKey } from './record-keys';
 import type { KeyAddress } from './versions/version-store';
 
-/** Unit of event size. An event takes one unit, two with details, up to seven with a long key. */
+/** Granularity at which event sizes count towards the size limit of the event logs. */
 const UNIT_BYTES = 256;
 const DEFAULT_LIMITS: EventLogLimits = { perBucket: 1_000_000, perGroup: 10_000_000 };
 export const CONSUMERS_MAX = 32;
@@ -53,13 +53,13 @@ type StoredEvent = [
 type EventLeftover = IndexCommands['SetEventConsumer']['result'];
 
 interface BucketLog {
-  /** The account that the events count against. */
+  /** The account whose limit on stored event bytes applies to this log. */
   readonly owner: string;
   /** Position of the oldest event in the log. */
   readonly first: number;
   /** Position of the next event. */
   readonly next: number;
-  /** Total event size in `UNIT_BYTES`. Removing an event subtracts the mean size. */
+  /** Approximate total size of the events, in multiples of `UNIT_BYTES`. */
   readonly units: number;
   /** For each consumer, the position of the first event that it has not handled yet. */
   readonly consumers: ReadonlyMap<string, number>;
@@ -98,7 +98,7 @@ export class EventLog {
     return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }
 
-  /** Loads each log's header into memory, which saves commits a store read. */
+  /** Caches the state of each bucket's event log, so that appending needs no disk read. */
   async load(): Promise<void> {
     this.#logs.clear();
     this.#sortedIds = null;
@@ -195,7 +195,7 @@ export class EventLog {
     return log === undefined ? null : summaryOf(bucketId, log, this.#jump);
   }
 
-  /** Logs in ascending order of bucket id, strictly after `after`. */
+  /** Returns summaries of the buckets' event logs, by ascending bucket id, after the id `after`. */
   summaries(
     after: string | null,
     limit: number,
@@ -221,7 +221,10 @@ export class EventLog {
     );
   }
 
-  /** Stores the log, and removes events that no consumer needs, or at least `excess` events. */
+  /**
+   * Saves a log's state and deletes up to `removedMax` of its oldest events: those that all
+   * consumers have handled, and the first `excess` events even if unhandled.
+   */
   #write(
     bucketId: string,
     log: BucketLog,

@@ -6,22 +6,22 @@ import { chargeOf } from './metadata-charge';
 import type { Payer } from './metadata-charge';
 import { pastPrefix, plainKey } from './record-keys';
 
-/** Evictions per record that an account adds over its quota. Above one, so the excess shrinks. */
+/** Old records evicted per new one while an account is over quota, so that its excess shrinks. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-/** Maximum records that one `trim` deletes. This many small ones make space for the largest. */
+/** Most records that one `trim` call deletes to get back under a size quota. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
-/** The owner of an expiry queue: an account, or the payer of a size quota. */
+/** Whom expiring records are charged to: an account id, or an account or bucket with a quota. */
 export type Holder = string | Payer;
 
 /** An expiry queue: its head and tail positions, and when its oldest record expires. */
 type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
-/** For a queue under a size quota: the paying account and the bytes charged. */
+/** The account whose size quota an expiry queue's records count against, and their size. */
 type Charge = readonly [account: string, bytes: number];
 
 interface ExpiryRules {
-  /** The key prefix of this kind of queue. See `record-keys.ts`. */
+  /** Distinguishes this expiry queue's database keys from others. See `record-keys.ts`. */
   readonly letter: 'c' | 'g' | 'r' | 'u';
   readonly recordsMax: number;
   readonly lifeMs: number;
@@ -37,7 +37,7 @@ export class ExpiringRecords {
   readonly #records: CheckedStore;
   readonly #rules: ExpiryRules;
   readonly #quota: FairShareQuota;
-  /** The non-empty expiry queues, keyed by `nameOf(holder)`. */
+  /** The non-empty expiry queues, one per account or quota scope. */
   readonly #queues = new Map<string, Queue>();
   /** No record expires before this time, so `evict` need not search the queues until then. */
   #nextExpiryMs = 0;
@@ -60,7 +60,7 @@ export class ExpiringRecords {
     });
   }
 
-  /** Schedules the expiry of a new record. Evicts older ones if the account's share is full. */
+  /** Schedules a new record's expiry. Evicts the account's oldest records if it has too many. */
   add(key: Buffer, holder: Holder, nowMs: number): void {
     const name = nameOf(holder);
     const account = typeof holder === 'string' ? holder : holder.account;
@@ -80,7 +80,7 @@ export class ExpiringRecords {
     return this.#queues.get(nameOf(payer))?.[3]?.[1] ?? 0;
   }
 
-  /** Deletes `payer`'s oldest records until they fit `bytesMax`. The work per call is bounded. */
+  /** Deletes an account's or bucket's oldest records, a few per call, until they fit `bytesMax`. */
   trim(payer: Payer, bytesMax: number): void {
     for (let n = 0; n < TRIMMED_PER_ENTRY_MAX && this.sizeBytes(payer) > bytesMax; n += 1)
       this.#forgetOldest(nameOf(payer));

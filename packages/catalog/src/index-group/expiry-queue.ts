@@ -8,8 +8,8 @@ import { sequenceKey } from './record-keys';
 const EVICTIONS_PER_ENTRY_MAX = 4;
 
 /**
- * A FIFO queue that expires upload tombstones, which all have the same lifetime. Its positions are
- * contiguous, so expiry needs only point reads and can run during apply.
+ * A FIFO queue that expires upload tombstones, which all have the same lifetime. Entries are
+ * numbered consecutively, so finding the oldest takes a point read instead of a range scan.
  */
 export class ExpiryQueue {
   readonly #records: CheckedStore;
@@ -28,7 +28,7 @@ export class ExpiryQueue {
     this.#records.putRecord(this.#key(sequence), [expiresMs, recordKey]);
   }
 
-  /** Clears the cache after the records were replaced. */
+  /** Forgets the cached expiry time of the oldest entry, so it is read from the store again. */
   reload(): void {
     this.#headExpiry = null;
   }

@@ -75,7 +75,7 @@ export class FrozenScans {
 
 type CountQuery = IndexQueries['CountScan'];
 
-/** Recounts a bucket's versions and bytes over one page of a scan. A page has one record kind. */
+/** Counts a bucket's versions and bytes in one page of a snapshot scan, starting at `from`. */
 export async function countScan(
   range: CheckedRange,
   { bucketId, from }: CountQuery['args'],

@@ -31,7 +31,7 @@ import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
-/** Quota fraction that version tombstones, change counts and upload tombstones may each use. */
+/** Fraction of a size quota that each type of history record, such as tombstones, may use. */
 const HISTORY_SHARE = 1 / 8;
 
 const HANDLERS: IndexHandlers = {
@@ -90,8 +90,8 @@ export class IndexCommandSet implements CommandSet {
   readonly respondsEarly = true;
   readonly state: IndexState;
   /**
-   * Records that a size quota may evict before they expire. Tombstones of replicated versions are
-   * excluded: without one, a resent copy would undo a delete.
+   * Expiring records that are dropped early if they take up too much of a size quota. Tombstones of
+   * replicated versions never are: without one, a resent copy would undo a delete.
    */
   readonly #history: readonly ExpiringRecords[];
   readonly #expiries: readonly ExpiringRecords[];

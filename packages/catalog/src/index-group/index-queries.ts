@@ -96,7 +96,7 @@ const HANDLERS: Handlers = {
 /**
  * Runs a query on the applied state. Point reads return synchronously, which keeps HEAD cheap.
  *
- * @param split the last split of this index group that the caller knows
+ * @param split the number of the group's last split that the caller knows, to detect stale routing
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT, WRONG_GROUP
  */
 export function queryIndex<Name extends IndexQueryName>(
@@ -108,7 +108,7 @@ export function queryIndex<Name extends IndexQueryName>(
   const check = (): void => state.slots.check(() => slotsOfRequest(name, args), split);
   check();
   const result = handlerOf(HANDLERS, 'query', name)(state, args);
-  // Check slot ownership again: the index group may split during a range read.
+  // Check again that this group owns the keys: it may split during a range read.
   return result instanceof Promise ? result.finally(check) : result;
 }
 

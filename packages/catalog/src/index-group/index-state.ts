@@ -59,12 +59,12 @@ type Origin = Pick<VersionAttributes, 'replica' | 'imported'>;
 export type IndexHandlers = CommandHandlers<IndexState, IndexCommands>;
 
 export interface IndexOptions {
-  /** The index group's name, which decides its slots after a split. Default: `index-0`. */
+  /** The index group's name, which decides the object keys that it owns. Default: `index-0`. */
   readonly group?: string;
   readonly eventLimits?: EventLogLimits | undefined;
 }
 
-/** The state of an index group: versions, uploads, blobs in use and outboxes. */
+/** The replicated state of one partition of the object metadata (an index group). */
 export class IndexState {
   readonly records: CheckedStore;
   readonly counters: Counters;
@@ -108,8 +108,8 @@ export class IndexState {
   }
 
   /**
-   * Stores a new version (V-2, V-4, V-5). The caller has validated the command, except for a
-   * replica's position in the version order, and afterwards assigns the blobs to `owner`.
+   * Stores a new version (V-2, V-4, V-5). The caller must validate the command first, except for
+   * where a replicated version sorts, and must then assign the blobs to the returned `owner`.
    *
    * @throws StoreError PRECONDITION_FAILED, OBJECT_LOCKED, INVALID_ARGUMENT, before any change
    */
@@ -120,7 +120,10 @@ export class IndexState {
       readonly draft: VersionDraft;
       readonly partsCount: number;
       readonly uploadId?: string;
-      /** The version's data, or the id of an existing body whose reference count was raised. */
+      /**
+       * The version's data, or the id of stored data to share. The caller counts that new
+       * reference.
+       */
       readonly body: VersionBody | number;
     },
     context: CommandContext,
@@ -129,8 +132,8 @@ export class IndexState {
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
     const { identity, origin } = this.#assignPosition(at, versioning, draft, context);
-    // A body's id defaults to its version's sequence number. That id may be taken if the version
-    // was deleted and is now replicated or imported again.
+    // A version's data is normally stored under its sequence number. Old data may still be there if
+    // the version was deleted and is now replicated or imported again.
     const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
@@ -201,7 +204,6 @@ export class IndexState {
     return tracking !== undefined && this.versions.current(at)?.head.isDeleteMarker === false;
   }
 
-  /** Inserts a head into its key's version list and updates the bucket usage. */
   #insertVersion(
     at: KeyAddress,
     head: VersionHead,
@@ -270,7 +272,7 @@ export class IndexState {
     return { identity: { versionId, sequence, lastModifiedMs }, origin };
   }
 
-  /** Deletes a version by its id (V-7) for an account, and returns its head if it was there. */
+  /** Deletes a version by id (V-7), and returns its metadata; null if it did not exist. */
   deleteVersion(
     at: KeyAddress,
     versionId: string,
@@ -285,7 +287,7 @@ export class IndexState {
     };
     this.deletedReplicas.add(at, deletion, context.nowMs, context.budget);
     if (removed === null) return null;
-    // Later writes must sort after the deleted version, which other regions may still have (O2).
+    // Record its time, so later writes sort after it even in regions that still have it (O2).
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
     this.changes.add(at.bucketId, 'versionDeletes', context);
     this.events.append('deleted', at, removed, context);
@@ -305,8 +307,8 @@ export class IndexState {
   }
 
   /**
-   * Removes a version if it exists, and returns its head. No version disappears in another way, so
-   * this one place enforces Object Lock (P6) and the recovery window for every command.
+   * Removes a version if it exists, and returns its metadata. Every removal must go through here,
+   * because this enforces Object Lock (P6) and keeps deleted versions recoverable if configured.
    *
    * @throws StoreError OBJECT_LOCKED, before any change
    */
@@ -329,15 +331,15 @@ export class IndexState {
     return before;
   }
 
-  /** Moves a removed version into the recovery window, or releases its body. */
+  /** Keeps a removed version recoverable if its bucket is set up for that, or frees its data. */
   #retire(at: KeyAddress, version: StoredVersion, context: CommandContext): void {
     const [{ head }, { tracking, nowMs }] = [version, context];
     const isKept = tracking?.hasWindow === true;
-    // A delete marker that never covered an object is not worth recovering, so free its quota now.
+    // A delete marker that never hid an object is useless for undelete, so do not retain it.
     if (isKept && this.#hidesNothing(at, head)) return;
     if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
-    // The body may remain, stored under this sequence. Note the deletion so no version reuses it.
+    // Its data may remain, keyed by `head.sequence`, so keep new versions from reusing that number.
     if (isKept || head.bodyId !== undefined)
       this.usage.noteDeletion(at.bucketId, timeOfSequence(head.sequence));
   }
@@ -357,12 +359,11 @@ export class IndexState {
   }
 
   #noteKeyChange(at: KeyAddress): void {
-    // Check the bucket's open upload count first, which saves most writes a store read.
     if (this.usage.read(at.bucketId).uploads > 0) this.uploads.noteKeyChange(at);
   }
 }
 
-/** True for a replica, and for a version of an import. */
+/** True for a version that came from replication, or from an import of another store. */
 export function isCopy({ replica, imported }: Origin): boolean {
   return (replica ?? imported) !== undefined;
 }

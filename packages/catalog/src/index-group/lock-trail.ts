@@ -22,7 +22,7 @@ const OPERATOR: Actor = { name: 'operator', bypassesGovernance: false };
 
 type Usage = readonly [day: number, entries: number];
 
-/** An OBJECT_LOCKED error. It carries the decision, which is then added to the audit trail. */
+/** An OBJECT_LOCKED error that describes the refused request, for the Object Lock audit trail. */
 export class LockRefusal extends StoreError {
   readonly decision: LockDecision;
 
@@ -37,13 +37,13 @@ export class LockRefusal extends StoreError {
  *
  * T1 An entry is written atomically with its decision, and is never changed or removed.
  * T2 Entries form a hash chain, so one saved hash proves all entries up to it.
- * T3 A version without a lock gets an entry only if it is purged from the recovery window.
+ * T3 An unlocked version gets an entry only if it is purged while deleted but still recoverable.
  * T4 Of the refusals for a version since its last allowed change, the first `REFUSALS_IN_FULL` get
  *    an entry, and then each power of two. So a flood of refused requests neither fills the volume
  *    nor hides an attempt on another version.
  * T5 Entries outlive their versions, so an account with a quota has a daily limit of entries.
  *    Beyond it, the account can only release holds and delete.
- * T6 Disaster recovery or a restore may lose decisions and their entries, but always adds its own.
+ * T6 A disaster recovery or restore may lose entries, but is itself always recorded in the trail.
  */
 export class LockTrail {
   readonly #records: CheckedStore;
@@ -54,7 +54,7 @@ export class LockTrail {
     this.#counters = counters;
   }
 
-  /** Checks the account's daily limit of lock changes (T5). @throws StoreError INVALID_ARGUMENT */
+  /** Checks the daily quota of Object Lock changes (T5). @throws StoreError INVALID_ARGUMENT */
   requireAllowance({ actor, nowMs }: CommandContext): void {
     if (actor?.allowance === undefined) return;
     const { account, entriesPerDay } = actor.allowance;
@@ -91,7 +91,10 @@ export class LockTrail {
     this.#append(decision, context);
   }
 
-  /** Counts a refusal, and logs it if the count is ≤ `REFUSALS_IN_FULL` or a power of two (T4). */
+  /**
+   * Counts a request that Object Lock denied. To bound the audit log, only the first
+   * `REFUSALS_IN_FULL` are logged, and then those whose count is a power of two (T4).
+   */
   noteRefusal(decision: LockDecision, context: CommandContext): void {
     const key = refusalsKey(decision);
     const refusals = ((this.#records.getRecord(key) ?? 0) as number) + 1;
@@ -147,8 +150,8 @@ export class LockTrail {
 }
 
 /**
- * Shrinks a lock for the audit log. A legal hold has up to 32 per-region counters, of which this
- * keeps one, preferring one that shows the hold as on.
+ * Shrinks a lock for the audit log. A legal hold is stored as one counter per region, where odd
+ * means on. This keeps a single counter, an odd one if there is any.
  */
 function recorded({ retention, legalHold }: VersionLock): VersionLock {
   const counters = Object.entries(legalHold ?? {}).sort(([, a], [, b]) => (b % 2) - (a % 2));

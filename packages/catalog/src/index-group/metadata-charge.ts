@@ -1,16 +1,16 @@
-/** Computes how many bytes an index record counts against a size quota. Pure. See decision 47. */
+/** Computes how many bytes a metadata record counts against a size quota. Pure. */
 import { sumOf } from '@azimuth/common';
 import type { MetadataBudget, VersionAttributes } from '@azimuth/records';
 
-/** Flat charge per record, for its fixed fields and its secondary index entries. */
+/** Bytes counted against the size quota for each record's fixed fields and index entries. */
 const OVERHEAD_BYTES = 200;
 
 /** The account or bucket whose size quota covers the records of a bucket. */
 export type Payer = Omit<MetadataBudget, 'bytes'>;
 
 /**
- * Returns the bytes that a record counts against a size quota. The key counts twice, because a body
- * record or queue entry repeats it. Replicas store sums of the results: never change the formula.
+ * Returns the bytes that a record counts against a size quota. The key counts twice, as related
+ * records repeat it. Never change the formula: stored usage totals were computed with it.
  */
 export function chargeOf(key: Buffer, attributes: Partial<VersionAttributes> = {}): number {
   const { headers, userMetadata, tags, acl, encryption, legalHold, replica } = attributes;

@@ -9,7 +9,7 @@ const RESERVATIONS_MAX = 1_024;
 
 export interface Meter {
   readonly bytes: number;
-  /** Increases each time `bytes` is recounted. 0 while it omits data from before metering began. */
+  /** Increases with each recount. 0 means that `bytes` lacks the objects that predate metering. */
   readonly revision: number;
   /** Net bytes added per day over the last week. Days without changes are omitted. */
   readonly days: readonly (readonly [day: number, bytes: number])[];
@@ -33,7 +33,7 @@ export function withBytes(meter: Meter, bytes: number, nowMs: number): Meter {
   };
 }
 
-/** Fixes the byte count after a scan. @throws StoreError PRECONDITION_FAILED if it is outdated */
+/** Adds a correction in bytes. @throws StoreError PRECONDITION_FAILED if `revision` is stale */
 export function corrected(
   meter: Meter,
   { revision, bytes }: IndexCommands['CorrectMeter']['args'],
@@ -43,7 +43,7 @@ export function corrected(
   return { ...meter, bytes: meter.bytes + bytes, revision: revision + 1 };
 }
 
-/** Sets or removes a quota reservation. @throws StoreError INVALID_ARGUMENT for too many */
+/** Sets or removes a quota reservation. @throws StoreError INVALID_ARGUMENT if too many exist */
 export function withReservation(
   meter: Meter,
   { id, amount }: IndexCommands['ReserveRoom']['args'],

@@ -12,13 +12,13 @@ import { plainKey, sequenceKey } from './record-keys';
 const ID_FORMAT = /^[a-z][0-9a-f]{14}$/;
 
 /**
- * The work that follows from commits, one queue for each of the {@link OUTBOX_KINDS}, oldest first.
+ * FIFO queues of background work on blobs, such as repair or deletion: see {@link OUTBOX_KINDS}.
  *
- * O1 A blob has at most one pending entry of each kind except garbage, so that reports of the same
- *    damage do not pile up.
- * O2 New missing shards move the entry to a new id. Acknowledging the old id therefore does not
- *    forget them.
- * O3 A blob that becomes garbage leaves the other outboxes.
+ * O1 A blob has at most one entry in each queue except `garbage` (deletion), so that reports of the
+ *    same damage do not pile up.
+ * O2 An entry gets a new id when more missing shards are added to it. So a worker that acknowledges
+ *    the old id does not drop shards that it never saw.
+ * O3 A blob that is queued for deletion leaves the other queues.
  */
 export class Outbox {
   readonly #records: CheckedStore;
@@ -29,7 +29,7 @@ export class Outbox {
     this.#counters = counters;
   }
 
-  /** Adds work for a whole blob, or for some of its shards. */
+  /** Queues a background task, such as a repair, for a whole blob or for some of its shards. */
   add(kind: OutboxKind, blob: BlobRef, nowMs: number, shardIndexes: readonly number[] = []): void {
     const shards = new Set(shardIndexes);
     let createdMs = nowMs;

@@ -5,8 +5,8 @@ import type { CheckedStore } from '../engine/checked-store';
 import { plainKey } from './record-keys';
 
 /**
- * Stores for each placement group the oldest cluster map version whose writers may still commit
- * (`FenceGroup`). A placement group has a record only once one of its shard slots began to move.
+ * Stores, per placement group, the minimum cluster map version that a write needs to commit. This
+ * fences writers that are unaware that the group's shards are moving to another disk.
  */
 export class PlacementGroupFences {
   readonly #records: CheckedStore;
@@ -15,15 +15,15 @@ export class PlacementGroupFences {
     this.#records = records;
   }
 
-  /** Raises, but never lowers, the cluster map version that commits to a placement group need. */
+  /** Raises the cluster map version that a writer needs to commit to this placement group. */
   set({ pgId, mapVersion }: IndexCommands['FenceGroup']['args']): void {
     if (mapVersion <= this.#fenceOf(pgId)) return;
     this.#records.putRecord(keyOf(pgId), mapVersion);
   }
 
   /**
-   * Rejects blobs whose writer's cluster map predates a shard slot move in their placement group.
-   *
+   * Rejects blobs written with a cluster map from before their placement group began to move to
+   * other disks, because the move could miss them.
    * @throws StoreError QUORUM_NOT_REACHED
    */
   check({ blobs, mapVersion = 0 }: Pick<CommittedData, 'blobs' | 'mapVersion'>): void {

@@ -20,14 +20,14 @@ import type {
 
 /**
  * Compact encodings for the numerous index records: MessagePack arrays, because field names would
- * take half the space. A head is two arrays, of which the first has the fields that listings need:
- * [length of the first array, u16][first array][second array].
+ * take half the space. A version's metadata (head) is two arrays, so that listings decode only the
+ * first: [length of the first array, u16][first array][second array].
  *
  * Optional fields of heads and blobs follow as one map. So a new field needs no change here, and a
  * node preserves fields that it does not know.
  */
 
-/** MessagePack for "no blobs, no parts", which follows the inline bytes in most bodies. */
+/** MessagePack `[]` and `nil`: the blob list and part list of an object that is stored inline. */
 const NO_BLOBS_NO_PARTS = Buffer.from([0x90, 0xc0]);
 const TRUE = 0xc3;
 const TEXT_8 = 0xd9;
@@ -40,13 +40,13 @@ const NUMBER_BYTES: Readonly<Record<number, number>> = {
   0xcf: 9,
 };
 
-/** A head with its links to the other versions of its key, by sequence; 0 means none. */
+/** A version's metadata, with the sequence numbers of its key's adjacent versions; 0 means none. */
 export interface StoredVersion {
   readonly head: VersionHead;
   readonly olderSequence: number;
   /** The next newer version; 0 for the current version. */
   readonly newerSequence: number;
-  /** In a key's current version only: the sequence of the key's `null` version. */
+  /** The sequence number of the key's version with id `null`. Set only in the current version. */
   readonly nullSequence: number;
 }
 
@@ -137,12 +137,12 @@ export function listFieldsOf(content: Buffer): Buffer {
   return content.subarray(2, 2 + content.readUInt16BE(0));
 }
 
-/** Returns a stored version's encoded fields, both those for listings and the rest. */
+/** Returns an encoded version record without its two-byte length prefix. */
 export function allFieldsOf(content: Buffer): Buffer {
   return content.subarray(2);
 }
 
-/** True if `olderSequence` is set. Finds it by skipping the encoded id and sequence before it. */
+/** True if an encoded version links to an older one of its key. Avoids decoding the record. */
 export function hasOlderVersion(content: Buffer): boolean {
   let at = 2 + content.readUInt16BE(0) + 1;
   at += content[at] === TEXT_8 ? 2 + content.readUInt8(at + 1) : 1 + (content.readUInt8(at) & 0x1f);
@@ -186,10 +186,7 @@ function blobOfFields(fields: BlobFields): BlobRef {
   return { blobId, pgId, sizeBytes, profile: { k, m }, blockBytes, isReduced, ...later };
 }
 
-/**
- * Encodes `[inline, blobs, parts]`, with `streams` as a fourth element when the body is encrypted.
- * The inline bytes are a separate piece, so that they are not copied.
- */
+/** Encodes a version's body as buffers to concatenate, so that its inline data is not copied. */
 export function encodeBody(body: VersionBody): readonly Uint8Array[] {
   const { inline, blobs, parts } = body;
   const more = streamFields(body);

@@ -73,7 +73,7 @@ export function encodeAddress(bucketId: string, key: string): Buffer {
   return Buffer.concat([bucketBytes(bucketId), escapeKey(Buffer.from(key)), TERMINATOR]);
 }
 
-/** Encodes a bucket id and an object key prefix, as the prefix of all matching addresses. */
+/** Like `encodeAddress`, but unterminated, to match all object keys that start with `prefix`. */
 export function encodeAddressPrefix(bucketId: string, prefix: Uint8Array): Buffer {
   return Buffer.concat([bucketBytes(bucketId), escapeKey(prefix)]);
 }
@@ -92,9 +92,8 @@ export function pastPrefix(prefix: Buffer): Buffer {
 }
 
 /**
- * Returns the first possible record key after the record of one exact object key. `position` is the
- * record key up to the end of the object key, without terminator. The terminator is 00 01, an
- * escape is 00 FF.
+ * Returns the first possible KV key after an object's records, but before those of longer object
+ * keys with the same prefix. `position` is the KV key, cut off at the end of the object key.
  */
 export function pastKey(position: Buffer): Buffer {
   return Buffer.concat([position, PAST_TERMINATOR]);
@@ -123,7 +122,7 @@ export function keyBytesOf(recordKeyBytes: Buffer): Buffer {
   return Buffer.from(bytes);
 }
 
-/** Encodes a sequence so that the newest sorts first. */
+/** Encodes a version's sequence number so that the highest (newest) sorts first. */
 export function invertedSequence(sequence: number): Buffer {
   const bytes = Buffer.allocUnsafe(8);
   bytes.writeBigUInt64BE(0xffff_ffff_ffff_ffffn - BigInt(sequence));
@@ -181,8 +180,8 @@ export function plainKey(
 }
 
 /**
- * Returns the record key of a bucket's counts for one index slot. An index group split uses them to
- * divide the bucket's totals. Index slots that always stay in one group share a record.
+ * Returns the key of a bucket's counters for one hash partition (`slot`), so that a split can move
+ * them with the objects. Slots equal modulo `INDEX_GROUPS_MAX` are never split, and share a key.
  */
 export function shareKey(kind: 'h' | 'N', bucketId: string, slot: number): Buffer {
   return plainKey(kind, Buffer.concat([bucketBytes(bucketId), Buffer.of(slot % INDEX_GROUPS_MAX)]));

@@ -21,12 +21,12 @@ export class RegionFence {
     this.#records = records;
   }
 
-  /** Clears the cache after the records were replaced. */
+  /** Drops the cached region mode. Call it when the store is replaced, as by a Raft snapshot. */
   reload(): void {
     this.#fence = null;
   }
 
-  /** Sets the region mode, unless its epoch is stale: a replay must not undo a later fence. */
+  /** Makes the region active or passive. Ignores a stale `epoch`, as from a replayed command. */
   set({ mode, epoch }: Fence): void {
     if (epoch <= this.#read().epoch) return;
     this.#fence = { mode, epoch };

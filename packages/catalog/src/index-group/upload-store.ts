@@ -12,7 +12,7 @@ import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same response to a retry (M-6). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
-/** Most records of ended uploads that are kept, in total, for buckets that have a size quota. */
+/** Most ended uploads remembered to answer retries, across all buckets that have a size quota. */
 const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
@@ -32,7 +32,7 @@ export class UploadStore {
   readonly #usage: BucketUsageStore;
   /** Expires the tombstones of completed and aborted uploads. */
   readonly expiry: ExpiryQueue;
-  /** Expires the tombstones of uploads in buckets with a size quota. Other buckets use `expiry`. */
+  /** Expires the records of completed and aborted uploads that count against a size quota. */
   readonly budgetedExpiry: ExpiringRecords;
 
   constructor(records: CheckedStore, counters: Counters, usage: BucketUsageStore) {

@@ -11,7 +11,7 @@ import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
 const LATER_NAMES_APPLY_VERSION = 28;
-/** Former names kept for a bucket restored under new names. Each makes authorization slower. */
+/** Former names kept for a bucket that `undelete --as` renamed. Each slows authorization. */
 const LATER_NAMES_MAX = 8;
 
 export const BUCKET_COMMANDS = {

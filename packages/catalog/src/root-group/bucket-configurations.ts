@@ -18,7 +18,7 @@ const OPERATOR_CONFIGURATIONS = [
 
 type Configurations = BucketRecord['configurations'];
 
-/** Returns a configuration's quota priority, so that tenants cannot crowd out system settings. */
+/** Returns a configuration's priority for the metadata space that all accounts share. */
 export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =
@@ -37,7 +37,7 @@ export function changeConfiguration(
 }
 
 /**
- * Checks the number and size of a bucket's configurations. The totals count only its owner's.
+ * Checks each configuration's size, and the count and total size of those that tenants set.
  *
  * @throws StoreError INVALID_ARGUMENT with `detail.limit`
  */

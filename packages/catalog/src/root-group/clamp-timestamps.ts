@@ -20,19 +20,19 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  // Do not clamp `deletedMs`: if `nowMs` is wrong, the bucket's recovery window would end early.
+  // Leave `deletedMs` alone: moving it back would shorten the time to undelete the bucket.
   clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
   clamp('scan', 'finishedMs');
   for (const [name, scan] of state.entries('scan')) {
-    // Keep a rewind's start time: it identifies the versions that the rewind wrote.
+    // Do not clamp the start time of a bucket rewind: the versions it wrote use that as its id.
     if (isAhead(scan.startedMs) && scan.purpose !== 'rewind')
       state.put('scan', name, { ...scan, startedMs: nowMs });
   }
   clamp('check', 'doneMs');
   for (const [name, check] of state.entries('check')) {
-    // Move a placement group check's future-dated cursor back, or it would skip new blobs.
+    // The scan skips blobs created before its `fromMs`, so that must not stay in the future.
     const fromMs = Math.max(0, nowMs - ORPHAN_AGE_MIN_MS);
     if (isAhead(check.fromMs))
       state.put('check', name, { ...check, fromMs, revision: check.revision + 1 });

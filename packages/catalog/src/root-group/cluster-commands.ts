@@ -147,8 +147,8 @@ export const CLUSTER_COMMANDS = {
   },
 
   /**
-   * Records a metadata node's address and log incarnation. A new incarnation means that the node
-   * lost its votes and acknowledged entries, so it is refused unless it rejoins (pitfall 17).
+   * Records a metadata node's address and the id of its Raft log (`incarnation`). A new id means
+   * that it lost its votes and entries, so it is refused without `isRejoining` (pitfall 17).
    */
   RegisterMetadataNode(state, args) {
     const { nodeId, zone, host, port, incarnation, isRejoining } = args;
@@ -177,7 +177,7 @@ export const CLUSTER_COMMANDS = {
     return { requestedMs: nowMs };
   },
 
-  /** A no-op: the clock reading that its log entry carries does the work. */
+  /** A no-op, proposed only so that its log entry replicates the leader's time after a jump. */
   AcceptClock: () => undefined,
 
   MarkHistory(state, _args, { index }) {

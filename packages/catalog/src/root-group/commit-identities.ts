@@ -70,8 +70,8 @@ export function reencryptSecrets(
 }
 
 /**
- * Returns the accounts whose revision a change to this IAM record affects. An account's own record
- * also affects SYSTEM, because email addresses are shared across the cluster.
+ * Returns the accounts whose IAM revision a change to this record must bump. `SYSTEM` stands for
+ * cluster-wide data, which includes accounts, as their email addresses share one namespace.
  */
 function accountsOf({ kind, record }: IdentityEntry): readonly string[] {
   if (!('accountId' in record)) return [SYSTEM];

@@ -1,9 +1,9 @@
 /**
- * Frees the quota that an account's deleted, still recoverable buckets use. See decision 47.
+ * Frees metadata quota by trimming the records of deleted, recoverable buckets. See decision 47.
  *
- * D1 No version becomes unrecoverable, and no recovery window is lost, even if the name is reused.
+ * D1 Every version stays recoverable for as long as before, even if the bucket's name is reused.
  * D2 A restored bucket never grants more access than it did before its deletion.
- * D3 Nothing is freed unless that lets a command succeed.
+ * D3 Records are trimmed only if that lets a command succeed that would otherwise exceed the quota.
  */
 import type { Claim } from '@azimuth/common';
 import { hasApplyVersion, METADATA_CHARGES_SINCE } from '@azimuth/records';
@@ -33,8 +33,8 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Checks the quota for creating or changing a bucket. If needed, frees quota from the account's
- * deleted buckets, oldest first: it drops the empty ones, then the configurations of the rest.
+ * Checks the quota for creating or changing a bucket. Deleted buckets that can still be restored
+ * count too. To make room, it purges those that are empty, then the configurations of the others.
  *
  * @throws StoreError as `RootQuotas.require`, before any change
  */
@@ -73,8 +73,8 @@ function candidates(state: RootState, owner: string): readonly Deleted[] {
 }
 
 /**
- * True if a deleted bucket's record can be dropped: it has no data, and no recovery window that a
- * new bucket of the same name would inherit (D1).
+ * True if a deleted bucket's record can be dropped: it has no data, and no setting of its own for
+ * how long deleted versions stay recoverable, which a new bucket of that name would inherit (D1).
  */
 function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
   return isEmpty === true && windowDays === undefined;
@@ -88,7 +88,7 @@ function stripped(bucket: Deleted): Deleted {
   return { ...bucket, configurations: Object.fromEntries(entries), isStripped: true };
 }
 
-/** A deny-all stand-in for a dropped policy (D2). The account root can always replace it (P-4). */
+/** Replaces a deleted bucket's discarded policy, so that undeleting it cannot widen access (D2). */
 function denyAll(name: string): string {
   const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];

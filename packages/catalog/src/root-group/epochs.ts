@@ -3,7 +3,7 @@ import type { Command, Epoch } from '@azimuth/records';
 
 const ID_LENGTH = 16;
 
-/** Returns the root log's list of recent terms after applying an entry; `epochs` if unchanged. */
+/** Updates the list of recent Raft terms for an applied entry. Returns `epochs` if unchanged. */
 export function epochsAfter(
   epochs: readonly Epoch[],
   { term, index }: Pick<Epoch, 'term' | 'index'>,

@@ -1,6 +1,6 @@
 /**
- * Tracks the curator's pending checks of each placement group. The commands that take a disk down
- * or bring it back schedule the checks, so no outage is missed even while no curator runs.
+ * Tracks which placement groups must be checked for missing or corrupt shards. The Raft commands
+ * that mark a disk down or up schedule the checks, so none is missed while no curator runs.
  */
 
 import { StoreError } from '@azimuth/common';
@@ -12,8 +12,8 @@ import { withoutField } from '../without-field';
 import type { RootHandlers, RootState } from './root-state';
 
 /**
- * The verification after a disk outage also covers blobs created this long before the outage was
- * detected, since their writes may still have been running.
+ * After a disk outage, blobs written during it are checked for missing shards. So are those created
+ * up to this long before it was detected, since their writes may still have been running.
  */
 const OUTAGE_MARGIN_MS = 60_000;
 /** Staggers periodic checks: the multiples of this number spread evenly over [0, 1). */
@@ -45,7 +45,7 @@ export function listDueChecks(
   return { checks, verificationRequestedMs };
 }
 
-/** Creates a new placement group's check records, marked as done. */
+/** Records a new, still empty placement group's periodic consistency checks as just completed. */
 export function beginChecks(state: RootState, pgId: number, nowMs: number): void {
   for (const kind of CHECK_KINDS) put(state, { ...checkOf(state, pgId, kind), doneMs: nowMs });
 }
@@ -64,9 +64,9 @@ function verifyGroup(state: RootState, pgId: number): void {
 }
 
 /**
- * Wraps a handler to schedule checks of the placement groups whose disks it takes down or brings
- * back. Recent blobs are read and verified. A returning disk may have been restored from an old
- * copy, so its placement groups are also checked for missing shards of any age.
+ * Wraps a command handler. If the command marks disks as down or up, this schedules a verification
+ * of the recent blobs in their placement groups. A returning disk may have been restored from an
+ * old copy, so its placement groups are also checked for missing shards of any age.
  */
 export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handler<Args, Result> {
   return (state, args, context) => {
@@ -91,12 +91,15 @@ export function withChecks<Args, Result>(handler: Handler<Args, Result>): Handle
   };
 }
 
-/** Clears `acceptedLoss` when a lost disk returns, so the operator's consent covers no new data. */
+/**
+ * Revokes an operator's acceptance of a placement group's data loss when one of its lost disks
+ * returns. Otherwise the acceptance would also cover data that is written and lost later.
+ */
 function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => boolean): void {
   for (const group of [...state.all('group')]) {
     if (group.acceptedLoss?.some(isReadable) !== true) continue;
     state.put('group', String(group.pgId), withoutField(group, 'acceptedLoss'));
-    // Verify the placement group, since blobs marked as lost may be readable again.
+    // Read the shards back: with the returned disk, blobs marked as lost may be readable again.
     verifyGroup(state, group.pgId);
   }
 }
@@ -112,7 +115,7 @@ function incarnations(state: RootState): ReadonlyMap<string, string> {
   return readable;
 }
 
-/** Schedules a check of the blobs from `fromMs` on, plus whatever an unfinished pass has left. */
+/** Schedules a shard check of the blobs created since `fromMs`, or widens the pending one. */
 function scheduleCheck(state: RootState, check: GroupCheck, fromMs: number): void {
   put(state, {
     ...check,
@@ -122,7 +125,7 @@ function scheduleCheck(state: RootState, check: GroupCheck, fromMs: number): voi
   });
 }
 
-/** Returns a placement group's check record, or a pending one if none is stored yet. */
+/** Returns the progress of a placement group's consistency check; pending if it never ran. */
 function checkOf(state: RootState, pgId: number, kind: CheckKind): GroupCheck {
   const known = state.get('check', nameOf(pgId, kind));
   return known ?? { pgId, kind, fromMs: 0, doneMs: null, revision: 0, mapVersion: 0 };

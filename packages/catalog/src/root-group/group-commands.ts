@@ -117,7 +117,7 @@ function isRetarget(
   return backfill?.slot === slot && isUnfitTarget(map, backfill.targetDiskId);
 }
 
-/** Stores a placement group, and clears its disks' `drainedMs`, since they hold shards again. */
+/** Stores a placement group, and marks its disks as no longer drained. */
 function putGroup(state: RootState, group: PlacementGroup): void {
   // An active placement group gets new blobs, so clear the flag that says all were moved out.
   const record = group.state === 'active' ? withoutField(group, 'isConverted') : group;

@@ -6,10 +6,10 @@ import { SYSTEM } from './root-quotas';
 import type { RootState } from './root-state';
 import { restartScans } from './scan-commands';
 
-/** Disaster recovery adds this to id and epoch counters, to skip values that lost entries used. */
+/** Disaster recovery adds this to counters, so ids issued by lost log entries are not reused. */
 const COUNTS_PER_RECOVERY = 1e6;
 
-/** Disaster recovery: leaves one metadata node, and skips ids that lost entries may have used. */
+/** Disaster recovery: makes `node` the only metadata node, and advances id and epoch counters. */
 export function recoverRoot(
   state: RootState,
   { recovery, node }: RecoverArgs,
@@ -25,12 +25,13 @@ export function recoverRoot(
 
   for (const { nodeId } of state.metadataNodes()) state.delete('metadata', nodeId);
   state.put('metadata', node.nodeId, node);
-  // Storage nodes stay down until they register in the new recovery epoch.
+  // Mark all storage nodes down until they register with the recovered cluster.
   for (const each of [...state.all('node')]) {
     const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
     state.put('node', each.nodeId, { ...each, ...down });
   }
-  // Touch the settings, which sends every watcher a full map. Theirs may contain lost changes.
+  // Watchers may have cached changes that the recovery lost. Rewriting the settings makes them
+  // reload the whole cluster map.
   state.put('settings', '', state.map().settings);
 
   restartScans(state);

@@ -100,7 +100,7 @@ function listDeletedBuckets(
     );
 }
 
-/** Returns each live or deleted bucket's recovery window in ms; null while a rewind of it runs. */
+/** How long each bucket keeps deleted versions, in ms; null while the bucket is being reverted. */
 function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,

@@ -7,8 +7,8 @@ import { sizeBytesOf } from './bucket-configurations';
 
 const MIB = 1024 * 1024;
 /**
- * Cluster-wide limits, keyed by the name that errors show. Every watcher receives all these records
- * in one message of at most 64 MiB, of which a bucket takes 300 bytes.
+ * Cluster-wide limits, keyed by the name that errors show. Nodes fetch all buckets (300 bytes
+ * each), configurations, identities and keys in one message, which must fit in 64 MiB.
  */
 const CAPACITIES = {
   buckets: 40_000,
@@ -20,7 +20,7 @@ const CAPACITIES = {
 
 type Limit = keyof typeof CAPACITIES;
 
-/** The holder of the records that belong to no account. */
+/** The pseudo-account whose quota is charged for records that belong to no real account. */
 export const SYSTEM = '';
 
 /** The quota usage of one record. For a bucket, `account` is the owner's canonical id. */
@@ -67,14 +67,14 @@ export function documentCharge([name, text, account]: DocumentRecord): Charge {
 }
 
 /**
- * Each account's quota usage in the root state. It is derived from the records alone, so a
- * restarted replica decides like one that applied the entries.
+ * Each account's quota usage in the root Raft group. It is computed only from the stored records,
+ * so all replicas accept or reject the same commands, whether or not they have restarted.
  */
 export class RootQuotas {
   readonly #quotas = new Map<Limit, FairShareQuota>();
 
   /**
-   * Checks that the records `before` may be replaced by the records `after`. Changes nothing.
+   * Checks that replacing the records `before` with `after` would exceed no account's quota.
    *
    * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isShared`
    */
@@ -89,7 +89,7 @@ export class RootQuotas {
     }
   }
 
-  /** Returns the first limit that a further charge would exceed; undefined when it fits. */
+  /** Returns the first limit that adding `amounts` to the account's usage would exceed, if any. */
   exceededBy({ account, amounts }: Charge, claim: Claim): Limit | undefined {
     return amounts.find(([limit, amount]) => !this.#quota(limit).fits(account, amount, claim))?.[0];
   }

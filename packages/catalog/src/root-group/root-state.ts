@@ -37,19 +37,19 @@ export interface RootRecords {
   readonly disk: DiskEntry;
   readonly group: PlacementGroup;
   readonly bucket: BucketRecord;
-  /** A deleted bucket in its recovery window, named by its id. See `deleted-buckets.ts`. */
+  /** A deleted bucket that can still be restored, keyed by its id. See `deleted-buckets.ts`. */
   readonly deleted: BucketRecord & DeletedBucket & { readonly isEmpty?: true };
   readonly lease: LeaseRecord;
   /** The latest repair report and verification request. A singleton, keyed by ''. */
   readonly repair: RepairRecord;
-  /** The progress of a placement group check, keyed by `pgId/kind`. */
+  /** The progress of checking a placement group's shards, keyed by `pgId/kind`. */
   readonly check: GroupCheck;
   readonly metadata: MetadataNodeEntry;
   /** An operator's request to take hardware out of service, keyed by `intentKey`. */
   readonly intent: Intent;
   /** An IAM record, keyed by `kind/name`. */
   readonly identity: IdentityEntry;
-  /** The log index of the last change to an account's IAM records, keyed by account id. */
+  /** One record per account: the log index of the last change to its IAM records. */
   readonly revision: number;
   readonly scan: BucketScan;
   readonly document: DocumentRecord;
@@ -111,12 +111,9 @@ const UNWATCHED: readonly RootKind[] = [
 export class RootState {
   readonly counters: Counters;
   readonly quotas = new RootQuotas();
-  /** The `CommandContext.index` of the entry being applied. It versions changes for watchers. */
+  /** Index of the log entry being applied. Watchers see it as the version of the changes. */
   entryIndex = 0;
-  /**
-   * Log index of the last `MarkHistory` entry that this process applied. That no-op follows object
-   * writes, because rollback detection compares only root logs. Not part of the replicated state.
-   */
+  /** Log index of the last `MarkHistory` no-op that this process applied. Not replicated. */
   markIndex = 0;
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;
@@ -126,7 +123,7 @@ export class RootState {
   readonly #runningScans = new Set<BucketScan>();
   readonly #openChecks = new Set<GroupCheck>();
   #map: ClusterMap | null = null;
-  /** Cached parts of the cluster map, by kind. Planners detect changes by object identity. */
+  /** Cached cluster map parts. Unchanged ones are reused, as callers detect changes with `===`. */
   readonly #parts = new Map<RootKind, unknown>();
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
@@ -189,7 +186,7 @@ export class RootState {
     return [...this.#mirror.metadata.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   }
 
-  /** The latest terms of this group, oldest first. */
+  /** The root Raft group's recent terms, each with its first log index, oldest first. */
   epochs(): readonly Epoch[] {
     return this.get('epochs', '') ?? [];
   }
@@ -226,7 +223,7 @@ export class RootState {
     };
   }
 
-  /** The cluster map without placement groups: cheap for bursts of commands that change them. */
+  /** The cluster map with `groups` left empty, which saves rebuilding that large collection. */
   hardware(): ClusterMap {
     return this.#mapWith(new Map());
   }
@@ -238,7 +235,7 @@ export class RootState {
   async load(): Promise<void> {
     const loaded = [];
     for (const kind of KINDS) loaded.push([kind, await this.#readKind(kind)] as const);
-    // Swap in all kinds at once, so that no reader sees a partial load.
+    // Swap in all records at once, so that no reader sees a partial load.
     Object.assign(this.#mirror, Object.fromEntries(loaded));
     this.quotas.clear();
     this.#runningScans.clear();

@@ -24,7 +24,7 @@ export function beginScan(
   const running = state.get('scan', name);
   if (running?.finishedMs === null) {
     if (!REPLICATION_SCANS.some((each) => each === purpose)) return running;
-    // Queue a rerun rather than restart: a new revision would fail the running scan's checkpoints.
+    // Queue a rerun. Restarting now would make the running scan fail when it saves its progress.
     const repeated = { ...running, isRepeated: true };
     state.put('scan', name, repeated);
     return repeated;
@@ -56,7 +56,7 @@ export function beginRewind(
       hint: 'wait for it, or cancel it',
     });
   }
-  // Scan records notify no watcher, so rewrite the bucket record to wake the background worker.
+  // Rewrite the bucket record unchanged: the job that runs rewinds watches it, and so wakes up.
   state.put('bucket', names.bucket, required(state.get('bucket', names.bucket), 'bucket'));
   return scan;
 }
@@ -87,7 +87,7 @@ export function removeScans(state: RootState, bucketId: string): void {
 
 /**
  * Restarts all running bucket scans after disaster recovery, which may have undone their work. A
- * bucket rewind keeps its start time, because that time tags the changes it has already made.
+ * point-in-time restore (rewind) keeps its start time, by which it recognizes its own changes.
  */
 export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {

@@ -179,17 +179,16 @@ function registerDisks(
   }
 }
 
-/** Sets a disk's state. Keeps `downSinceMs`, so that node restarts do not delay the repair. */
+/** Returns the disk in `state`. A disk that was already down keeps its `downSinceMs`. */
 function inState(disk: DiskEntry, state: DiskEntry['state'], nowMs: number): DiskEntry {
   if (state !== 'down') return { ...withoutField(disk, 'downSinceMs'), state };
   return { ...disk, state, downSinceMs: disk.downSinceMs ?? nowMs };
 }
 
 /**
- * Checks that a disk may be removed. It must be gone, because a present disk would register again
- * with its node. And no data may be missing: the disk was verified to be empty, or it is lost, or
- * an operator declared that it will not return. No slot may be on it, which proves that every one
- * of its shards is on another disk.
+ * Checks that a disk may be removed from the cluster map. No placement group may use it. Unless the
+ * disk is marked `lost`, its node must not be up, or it would register the disk again; and the disk
+ * must have been verified empty, or given up by an operator.
  */
 function requireRemovable(state: RootState, disk: DiskEntry): void {
   const { diskId } = disk;

@@ -7,14 +7,14 @@ import { documentCharge, SYSTEM } from './root-quotas';
 import type { RootHandlers, RootState } from './root-state';
 
 /**
- * The commands that delay the shortening of a recovery window (decision 46). The delay is the
- * window's current length, so a stolen key cannot destroy anything that the window already keeps.
+ * Commands that change how long deleted versions stay recoverable (decision 46). A reduction is
+ * delayed by the current period, so stolen credentials cannot purge such versions early.
  */
 export const WINDOW_COMMANDS = {
   RequestRecoveryWindow(state, { scope, days }, { nowMs }) {
     const windowMs = currentMs(state, scope);
     if (windowMs === null) throw new StoreError('BUCKET_NOT_FOUND', { bucketId: scope });
-    // A bucket that adopts the default recovery window is judged by the default's pending length.
+    // Null `days` means the cluster default. If that is about to shrink, use its future value.
     const inherited = scope === DEFAULT_WINDOW ? 0 : pendingOf(state, DEFAULT_WINDOW)?.days;
     if (windowMsIn(state, { windowDays: days ?? inherited ?? undefined }) >= windowMs) {
       setWindow(state, scope, days);
@@ -23,7 +23,7 @@ export const WINDOW_COMMANDS = {
     const earlier = pendingOf(state, scope);
     const pending = earlier?.days === days ? earlier : { days, requestedMs: nowMs };
     const record = [pendingName(scope), JSON.stringify(pending), SYSTEM] as const;
-    // Keep these requests out of the system's reserve quota, which revoking a stolen key needs.
+    // Check the ordinary quota, so the emergency reserve stays free for revoking stolen keys.
     if (earlier === null) state.quotas.require([], [documentCharge(record)], 'share');
     state.put('document', pendingName(scope), record);
     return { dueMs: pending.requestedMs + windowMs };
@@ -49,13 +49,16 @@ function bucketOf(state: RootState, bucketId: string) {
   return state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
 }
 
-/** Returns the recovery window of `scope`, a bucket id or the default; null for no such bucket. */
+/**
+ * Returns how long deleted data stays recoverable in `scope`, which is a bucket id or
+ * `DEFAULT_WINDOW`. Null for an unknown bucket.
+ */
 function currentMs(state: RootState, scope: string): number | null {
   const bucket = scope === DEFAULT_WINDOW ? {} : bucketOf(state, scope);
   return bucket && windowMsIn(state, bucket);
 }
 
-/** Sets a recovery window, and drops its pending change request. */
+/** Sets how many days deleted data stays recoverable, and cancels any scheduled change. */
 function setWindow(state: RootState, scope: string, days: number | null): void {
   state.delete('document', pendingName(scope));
   const bucket = bucketOf(state, scope);

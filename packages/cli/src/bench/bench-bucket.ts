@@ -64,7 +64,6 @@ export class BenchBucket {
     return 0;
   }
 
-  /** Lists one page of a folder. */
   async list(folder: string): Promise<number> {
     await this.#page(`list-type=2&max-keys=${PAGE_KEYS}&prefix=${this.#encoded(folder)}`);
     return 0;

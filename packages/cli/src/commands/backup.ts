@@ -205,7 +205,6 @@ function addRestore(command: CliCommand): void {
     .json()
     .action(async ({ from, id, aboveEpoch, yes }: RestoreFlags) => {
       const plan = await planRestore(serverOf(command), command.context, { from, id, aboveEpoch });
-      // Print the plan first, because the restore may take long.
       await command.show([], () => renderRestorePlan(plan));
       const lines = yes ? await plan.run() : ['nothing was changed; to restore it, add --yes'];
       await command.show([{ plan, isDone: yes, lines }], () => lines);

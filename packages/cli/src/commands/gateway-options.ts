@@ -25,7 +25,7 @@ export interface RoleFlags extends Readonly<Record<string, unknown>> {
   readonly exitWithParent: boolean;
 }
 
-/** Renames the flags to the names of the settings, and clears those that are not settings. */
+/** Converts command-line flags to settings, dropping `--config` and `--exit-with-parent`. */
 export function settingsOf({
   identities,
   erasureProfile,

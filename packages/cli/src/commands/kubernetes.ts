@@ -86,8 +86,8 @@ function startController(context: CliContext): Service {
     clock,
     logger: systemHost.process.createLogger('info', { role: 'controller' }),
   };
-  // A server without roles joins the cluster, and gives this pod an admin identity and its probes.
-  // The controller does not wait for it, because it must also replace servers that cannot start.
+  // Run a server without roles, to give this pod admin credentials and health endpoints. Do not
+  // await it: the controller must also work while the cluster's servers cannot start.
   void runServer({ env, flags: { roles: [] } }, systemHost);
   const stopped = new AbortController();
   const running = runController(parts, stopped.signal);

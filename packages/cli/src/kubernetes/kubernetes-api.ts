@@ -19,7 +19,7 @@ const API_GROUPS: Readonly<Record<keyof Resources, string>> = {
 
 /** Client for one Helm release's Kubernetes objects. Methods throw StoreError UNAVAILABLE. */
 export interface KubernetesApi {
-  /** The labels of all objects of the release. */
+  /** The Kubernetes labels shared by all objects of the Helm release. */
   readonly labels: Readonly<Record<string, string>>;
   list<Name extends keyof Resources>(resource: Name): Promise<readonly Resources[Name][]>;
   /** Sends a write. `path` is empty, `/NAME` or `/NAME/SUBRESOURCE`. PATCH is a strategic merge. */

@@ -9,7 +9,7 @@ import type { Pod } from './kubernetes-objects';
 const TOPOLOGY_LABEL = 'topology.kubernetes.io/zone';
 /** Delay before a fault, so that all pods have started their fault container and fail together. */
 const LEAD_SECONDS = 6;
-/** Maximum duration of a kill fault. A freeze needs no limit, as the liveness probe ends it. */
+/** Maximum time for which a kill fault keeps killing a pod's processes as they restart. */
 const KILL_SECONDS_MAX = 600;
 
 /** Shell script for each fault action. PID `-1` signals all other processes in the pod. */

@@ -40,8 +40,8 @@ interface Observation extends RolloutState {
 }
 
 /**
- * Upgrades the pods zone by zone, keeps the disruption budget and expands claims, until `signal`
- * aborts. It has no state in memory, so its successor continues at any step.
+ * Upgrades pods zone by zone, updates the PodDisruptionBudget and grows PersistentVolumeClaims,
+ * until `signal` aborts. It is stateless, so it can be restarted at any step.
  */
 export async function runController(parts: ControllerParts, signal: AbortSignal): Promise<void> {
   const { api, store, clock, logger } = parts;

@@ -17,7 +17,7 @@ export interface StoreState {
   readonly gap: string | null;
   /** The zone in maintenance. The metadata allows only one, so it acts as the rollout lock. */
   readonly maintainedZone: string | null;
-  /** True when Raft leaders and writes have moved out of the zone in maintenance. */
+  /** True once the zone under maintenance has no Raft leaders and receives no writes. */
   readonly isVacated: boolean;
   /** Zones with a node that is down. Azimuth knows this long before Kubernetes does. */
   readonly hurtZones: readonly string[];
@@ -37,10 +37,10 @@ export type RolloutStep =
   | { readonly kind: 'replace'; readonly pods: readonly OutdatedPod[] };
 
 /**
- * Decides the next step of an upgrade. Pure. Each zone takes the steps begin, vacate, replace,
- * resume and finish.
+ * Decides the next step of an upgrade. Pure. Each zone takes the steps begin, vacate (move Raft
+ * leaders and writes away), replace, resume and finish.
  *
- * U1 A zone is vacated only while all zones are healthy and protection is full.
+ * U1 A zone is vacated only while all zones are healthy and all data has full redundancy.
  * U2 A running pod is replaced only in the vacated zone, while all other zones are healthy.
  * U3 An outdated pod that does not run is replaced at once, so that a broken upgrade can be undone.
  * U4 When another zone fails, the vacated zone resumes its service.
@@ -87,7 +87,7 @@ function unhealthyZones({ zones, store }: RolloutState): readonly string[] {
   return [...new Set([...unready, ...store.hurtZones])];
 }
 
-/** Returns which pods may be evicted: all in the drained `openZone`, `maxUnavailable` elsewhere. */
+/** Allows evicting all pods of `openZone` (drained for maintenance), `maxUnavailable` elsewhere. */
 export function allowedDisruption(state: RolloutState): {
   readonly openZone: string | null;
   readonly maxUnavailable: number;

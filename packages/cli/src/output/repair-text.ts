@@ -116,7 +116,7 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   const parts = blobsAtRisk.flatMap((blobs, losses) => {
     if (blobs === 0) return [];
     const what = blobs === 1 ? '1 blob is' : `${blobs} blobs are`;
-    // The count at index 0 has both the blobs without redundancy and the unreadable ones.
+    // Blobs that are already unreadable also count as surviving 0 node losses.
     if (losses === 0) return [`${what} unreadable now or after 1 more node fails`];
     return [`${what} lost if ${losses + 1} more nodes fail`];
   });

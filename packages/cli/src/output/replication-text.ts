@@ -20,7 +20,6 @@ const COLUMNS: Columns<ReplicationReport & RuleBacklog> = {
   },
 };
 
-/** The description that `azimuth replication verify` prints for each verdict. */
 const VERDICTS: Readonly<Record<Verdict, string>> = {
   equal: 'equal',
   pending: 'not copied yet: PENDING',

@@ -28,7 +28,6 @@ export function describePreview(preview: ResultOf<'PreviewRewind'>): string[] {
   ];
 }
 
-/** Warns that restored versions get the default retention, which an attacker may have set. */
 function describeRetention(retention: DefaultRetention | null): string[] {
   if (retention === null) return [];
   const days = counted(Math.round(retention.periodMs / DAY_MS), 'day');
@@ -85,7 +84,7 @@ function describeCounts({
   );
 }
 
-/** Charts overwrites and deletes: one bar per interval and access key, with its first change. */
+/** Charts a bucket's overwrites and deletes, with one bar per time interval and access key. */
 export function renderHistory(history: ResultOf<'GetBucketHistory'>): string[] {
   const { fromMs, untilMs, stepMs, changes, authors } = history;
   const period = `from ${renderTime(fromMs)} to ${renderTime(untilMs)}`;

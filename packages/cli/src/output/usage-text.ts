@@ -3,10 +3,7 @@ import type { BucketUsage } from '@azimuth/records';
 
 import { renderBytes } from './table';
 
-/**
- * Renders a bucket's usage as counted by a scan, and compares it with `versionsStored`, the
- * metadata's running total of versions and delete markers.
- */
+/** Renders a recount of a bucket's usage, compared with the running counter `versionsStored`. */
 export function renderUsage(usage: BucketUsage, versionsStored: number): string[] {
   const { objects, objectBytes, olderVersions, olderBytes, deleteMarkers } = usage;
   const difference = versionsStored - (objects + olderVersions + deleteMarkers);

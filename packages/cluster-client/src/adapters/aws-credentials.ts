@@ -33,7 +33,7 @@ export function awsCredentialChain(
   };
 }
 
-/** Loads the SDK's chain, which caches a key and renews it five minutes before it expires. */
+/** Loads the AWS SDK's default credential provider, which caches and renews credentials. */
 async function loadChain(profile: string | undefined) {
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   return defaultProvider({

@@ -8,11 +8,11 @@ import type { DocumentAccess } from '../view/documents';
 
 export const MINUTE_MS = 60_000;
 /**
- * How far a blob id's timestamp can be ahead of the start of a backup that contains it: a few
- * minutes until the snapshots, plus the 15 minutes of gateway clock skew that signatures allow.
+ * A backup can contain blobs whose ids are dated up to this long after its start. Taking it needs a
+ * few minutes, and the clock of the gateway that made the id may be up to 15 minutes ahead.
  */
 export const BLOB_SKEW_MS = 20 * MINUTE_MS;
-/** Most backups in the catalog. More are rejected: an evicted one could lose its shards. */
+/** Most backups in the catalog. More are rejected, as only listed ones protect shards from GC. */
 export const BACKUPS_MAX = 200;
 const CATALOG = 'catalog';
 
@@ -27,13 +27,13 @@ export interface BackupSettings {
 
 export interface BackupEntry {
   readonly id: string;
-  /** The backup has every change before this time. Advances while the cluster is unchanged. */
+  /** The backup has every change before this time. Raised later if nothing has changed since. */
   readonly asOfMs: number;
-  /** `asOfMs` in cluster uptime, which ignores clock jumps. If absent (1.0), use `asOfMs`. */
+  /** The backup's time in cluster uptime, which ignores clock jumps. Absent in release 1.0. */
   readonly elapsedMs?: number;
   /** True once the clock has stepped back past `asOfMs`, so that the backup's age is unknown. */
   readonly isDateSuspect?: boolean;
-  /** The earliest timestamp of the backup's blobs that a wrong clock dated in the future. */
+  /** Blobs dated from this time on may be in the backup too: a fast clock dated them too late. */
   readonly futureBlobsFromMs?: number;
   /** The external location and its retention; null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
@@ -67,7 +67,7 @@ export interface Catalog {
   readonly served: number;
   /** Number of backup attempts so far. It selects which stored chunks are verified next. */
   readonly rounds: number;
-  /** True when stored chunks may be corrupt, so the next backup verifies all that it reuses. */
+  /** True if stored backup chunks may be corrupt, so each must be verified before reuse. */
   readonly isSuspect: boolean;
   /** Why the last backup on the storage disks failed, lacks a copy, or is corrupt. */
   readonly failure: {
@@ -130,7 +130,7 @@ export function newestOnDisks({ backups }: Catalog): CompleteBackup | undefined 
   );
 }
 
-/** The zones with storage disks in service that have no copy of a backup. */
+/** Lists the zones that are in service and have disks, but hold no copy of this backup. */
 export function zonesWithoutCopy(map: ClusterMap, { result }: CompleteBackup): readonly string[] {
   const disks = [...map.disks.values()].filter(({ state }) => state !== 'lost');
   return zonesInService(map).filter((zone) => {

@@ -90,7 +90,7 @@ export function chunkPrefix(backup: Pick<BackupName, 'clusterId' | 'fingerprint'
   return `chunk-${backup.clusterId.slice(0, 8)}${backup.fingerprint.slice(0, 4)}-`;
 }
 
-/** Returns the backups among the names of a store, oldest first. */
+/** Finds the backup manifests in a list of object names, oldest first. */
 export function backupsAmong(names: Iterable<string>): BackupName[] {
   const found = [...names].flatMap((name) => {
     const [, clusterId = '', fingerprint = '', id] = MANIFEST_NAME.exec(name) ?? [];

@@ -15,7 +15,7 @@ import { tryRead } from './stored-backup';
 import type { Throttling } from './stored-backup';
 import type { BackupStore } from './stores/backup-store';
 
-/** Most snapshots copied concurrently. Each is throttled alone, but they share the disks. */
+/** Maximum number of snapshots copied concurrently, to bound the total load on the disks. */
 const STREAMS_MAX = 4;
 
 /** One snapshot of each Raft group. */
@@ -23,7 +23,6 @@ export interface Snapshots {
   readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
   /** The number of metadata nodes that serve these snapshots. */
   readonly sourceCount: number;
-  /** Reads the next piece of a snapshot file, starting at `offsetBytes`. */
   read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
 }
 
@@ -42,7 +41,7 @@ interface Copy {
  * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
  */
 export class BackupWriter {
-  /** The metadata node that the last backup read. Reusing it lets this backup reuse chunks. */
+  /** The node that served the last backup. Prefer it: its unchanged files need no new upload. */
   previousNodeId: string | null = null;
   writtenBytes = 0;
   /** The errors of the stores that have dropped out of this backup. */
@@ -52,7 +51,7 @@ export class BackupWriter {
   #copies: Copy[] = [];
   /** The chunks of the files of the last backups, by `keyOfFile`. */
   readonly #known = new Map<string, string[]>();
-  /** Writes in flight, by chunk name. Both halves of a split index group have equal chunks. */
+  /** Writes in flight, by chunk name, so that a chunk shared by two files is written only once. */
   readonly #writing = new Map<string, Promise<void>>();
 
   private constructor(key: BackupKey, throttling: Throttling) {
@@ -60,7 +59,7 @@ export class BackupWriter {
     this.#throttling = throttling;
   }
 
-  /** Lists the stores. Chunks of the backups in `trustedIds` are reused without verification. */
+  /** Opens a writer. It reuses stored chunks, unverified if a `trustedIds` backup has them. */
   static async open(
     stores: readonly BackupStore[],
     key: BackupKey,
@@ -82,7 +81,7 @@ export class BackupWriter {
     return backupsAmong(this.#copies.flatMap(({ present }) => [...present]));
   }
 
-  /** Writes the backup. @throws StoreError STATE_CORRUPT (snapshot), or the last store's error */
+  /** Writes the backup. @throws StoreError if a snapshot is corrupt or every destination fails */
   async write(head: Omit<BackupManifest, 'groups'>, snapshots: Snapshots): Promise<void> {
     const errors: unknown[] = [];
     const streams = Math.min(snapshots.sourceCount, STREAMS_MAX);

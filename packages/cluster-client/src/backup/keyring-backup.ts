@@ -41,12 +41,12 @@ export function isSignedKeyring(text: string, signature: string, rootKeys: Buffe
 export async function restoreKeyring(keyring: Keyring, text: string): Promise<string[]> {
   const { keys, aliases } = JSON.parse(text) as KeyringCopy;
   const restored: string[] = [];
-  // The backup may be from a time when the keyring had forged records.
+  // Skip malformed keys: release 1.0 let admin API callers store arbitrary JSON as a key.
   const valid = keys.filter((each) => isValidKey(each.keyId, each));
   for (const key of valid.map((each) => keyring.rewrapped(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
-    // A real key never loses its material, so a same-id record without any is a forgery.
+    // Keys never lose their key material, so a stored record without any is not the backed-up key.
     const isImpostor = ({ materials }: KeyRecord): boolean =>
       materials.length === 0 && key.materials.length > 0;
     const stored = await keyring.keys.update(key.keyId, (present) =>

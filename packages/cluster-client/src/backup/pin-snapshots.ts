@@ -12,7 +12,7 @@ import type { Snapshots } from './backup-writer';
 import type { Throttling } from './stored-backup';
 import { retried } from './stores/backup-store';
 
-/** Most attempts to snapshot all Raft groups without a concurrent change to `root`. */
+/** Most attempts to snapshot all Raft groups. A concurrent root group change forces a retry. */
 const ROUNDS_MAX = 5;
 const TIMEOUT_MS = 20_000;
 const RELEASE_TIMEOUT_MS = 1_000;
@@ -31,7 +31,7 @@ export interface BackupContext extends Throttling {
   readonly rootKeys: Buffer;
   /** Returns a lower bound on the root leader's wall clock. */
   leaderNowMs(): number;
-  /** Returns the cluster's time without clock jumps and downtime. It gives the age of backups. */
+  /** Returns the cluster's cumulative uptime, by which the age of backups is measured. */
   elapsedMs(): number;
 }
 
@@ -58,14 +58,14 @@ export async function stateHashOf(context: BackupContext): Promise<string> {
 }
 
 /**
- * Pins a snapshot of each Raft group and runs `work` on them. They come from one voter of `root`,
- * preferably `preferredId`, or from its zone for groups that it does not host, so that successive
- * backups share files. If pinning fails or a file is corrupt, the next voter is tried.
+ * Pins a snapshot of each Raft group and runs `work` on them. So that successive backups share
+ * files, they come from one voter of `root`, preferably `preferredId`. Groups that it does not host
+ * come from nodes in its zone. If pinning fails or a file is corrupt, the next voter is tried.
  *
  * S1 Each snapshot has every write that was acknowledged before the call.
- * S2 `root` is pinned last. So it has each bucket, key and placement group that a version
- *    references, unless that was removed in between.
- * S3 If `root` changed in between, we start over, but only a few times. Otherwise a tenant that
+ * S2 `root` is pinned last. So it has each bucket, KMS key and placement group that a version
+ *    references, unless that was removed during the pinning.
+ * S3 If `root` changed during the pinning, we start over. Retries are limited, or a tenant that
  *    keeps changing a bucket would prevent all backups.
  * S4 No index group has split during the pinning, or the backup would lack the new group.
  *
@@ -156,7 +156,7 @@ async function pinSnapshots(
           ...((await request({ action: 'lend', group, indexMin })) as PinnedSnapshot),
         });
       }
-      // Query each index group again, only to throw if one has split since it was pinned (S4).
+      // This throws if an index group has split since its snapshot was taken (S4).
       for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
         return { groups, sourceCount: pinningNodes.size, read, release };

@@ -14,14 +14,14 @@ import type { BackupStore } from './stores/backup-store';
 export interface PruneOptions extends Throttling {
   readonly clusterId: string;
   readonly rootKeys: Buffer;
-  /** Selects the backups to retain from the cluster's backups in the store, oldest first. */
+  /** Given the cluster's backups sorted oldest first, returns those to retain. */
   readonly keep: (backups: readonly BackupName[]) => readonly BackupName[];
 }
 
 /**
  * Removes a cluster's backups except those selected by `keep`, and all unreferenced chunks. The
- * cluster must not write a backup to the store meanwhile. An unreadable manifest retains all chunks
- * under its key, because "unknown" must never count as "absent".
+ * cluster must not write a backup to the store meanwhile. If a kept manifest is unreadable, all
+ * chunks with the same encryption key stay, because it might reference any of them.
  */
 export async function pruneStore(store: BackupStore, options: PruneOptions): Promise<void> {
   const { clusterId, rootKeys, keep, throttle, signal } = options;

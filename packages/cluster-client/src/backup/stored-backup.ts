@@ -31,7 +31,7 @@ export interface Verification {
   readonly isRestorable: boolean;
 }
 
-/** Lists the backups of all clusters in the stores, oldest first. It needs no key. */
+/** Lists the backups of all clusters in the stores, oldest first, without decrypting them. */
 export async function findBackups(stores: readonly BackupStore[]): Promise<FoundBackup[]> {
   const holders = new Map<string, BackupStore[]>();
   for (const store of stores.toSorted((a, b) => a.name.localeCompare(b.name))) {

@@ -21,7 +21,7 @@ import { stateHashOf, withSnapshots } from './pin-snapshots';
 import type { BackupContext } from './pin-snapshots';
 import type { BackupStore } from './stores/backup-store';
 
-/** Most external backups that the catalog lists, leaving space for backups on storage disks. */
+/** Most off-cluster backups on record. The rest of `BACKUPS_MAX` is for backups in the cluster. */
 const EXTERNAL_BACKUPS_MAX = 90;
 
 export interface BackupRequest {
@@ -35,7 +35,7 @@ export interface BackupRequest {
  * Takes a backup of a running cluster, verifies it, and records it in the catalog. Only one backup
  * at a time may be written to a store.
  *
- * T1 The catalog has the backup before its first snapshot, so no shard that it names is deleted.
+ * T1 The backup is registered before any snapshot is taken, so garbage collection keeps its shards.
  *
  * @returns the backup, and the errors of the stores that have no copy of it
  * @throws StoreError when no store has a copy
@@ -51,7 +51,7 @@ export async function takeBackup(
   const rootKeys = keys.map(fingerprintOf);
   const key = new BackupKey(required(keys[0], 'root key'), clusterId);
   const catalog = new BackupCatalog(context);
-  // Trust only backups in the catalog. Others are old or predate a restore, and may be corrupt.
+  // Reuse stored chunks unverified only from cataloged backups. Older leftovers may be corrupt.
   const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
@@ -122,7 +122,7 @@ async function findFutureBlobs(
     const firstMs = await metadata
       .queryIndex(group, 'FirstBlobTime', { fromMs }, { signal })
       .catch((error: unknown) => {
-        // Release 1.0 lacks this query, so assume that future-dated blobs exist.
+        // Release 1.0 lacks this query. To be safe, assume that a blob is dated `fromMs`.
         if (hasCode(error, 'INVALID_ARGUMENT')) return fromMs;
         throw error;
       });

@@ -11,9 +11,9 @@ interface Consumer {
 }
 
 /**
- * Returns a job that removes the event consumers whose rules are gone, so that no events are kept
- * for them. A new consumer may be visible before its rule, so the job removes only consumers that
- * two consecutive runs find without one.
+ * Returns a job that removes abandoned event log consumers, so that no events are kept for them. A
+ * consumer must look abandoned in two consecutive runs, because a new one may be visible before the
+ * notification or replication rule that it serves.
  */
 export function abandonedConsumersJob(
   { metadata, view }: { readonly metadata: MetadataClient; readonly view: ClusterView },
@@ -35,7 +35,7 @@ export function abandonedConsumersJob(
     const confirmed = [...found].filter(([id]) => suspects.has(id));
     suspects = found;
     for (const [, consumer] of confirmed) {
-      // Check again: the consumer's rule may have been recreated while we read the logs.
+      // Check again: the consumer may have come back into use while we read the event logs.
       if (!isAbandoned(consumer)) continue;
       await new EventConsumer(metadata, { indexGroups, ...consumer }).remove({ signal });
       onRemoved?.(consumer);

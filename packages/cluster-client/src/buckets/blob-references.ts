@@ -10,16 +10,15 @@ const RESOLVE_BLOBS_MAX = 200;
 /** The reference to a blob; null when nothing references it. */
 export type Resolution = IndexQueries['ResolveBlobs']['result'][number];
 
-/** The only one of `indexGroups` whose objects may reference the blob. */
+/** Names the only index group that may reference the blob, given the number of index groups. */
 export function indexGroupOfBlob(blobId: string, indexGroups: number): string {
   return indexGroupOfSlot(indexSlotOfBlob(blobId), indexGroups);
 }
 
 /**
- * Finds the reference to each blob by a linearizable read of the only index group that may hold it.
- * Call it again before anything is deleted (R2). Null proves that nothing referenced the blob at
- * that log index. An error proves nothing and is thrown. A blob that is absent from the result is
- * not proven unreferenced either.
+ * Looks up what references each blob, with linearizable reads. Only an explicit null proves a blob
+ * unreferenced; a missing map entry or a thrown error does not. The proof holds only for the time
+ * of the read, so call this again before deleting anything (R2).
  */
 export async function resolveBlobs(
   metadata: Pick<MetadataClient, 'queryIndex'>,
@@ -70,7 +69,7 @@ export function isUnreferenced(resolved: ReadonlyMap<string, Resolution>, blobId
   return resolved.get(blobId) === null;
 }
 
-/** False only when the read proved that the blob is unreferenced, or that its loss was accepted. */
+/** False only if `resolved` shows the blob as unreferenced, or as written off by an operator. */
 export function needsProtection(
   resolved: ReadonlyMap<string, Resolution>,
   blobId: string,

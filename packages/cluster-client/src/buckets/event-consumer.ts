@@ -12,7 +12,7 @@ interface EventSource {
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
   readonly name: string;
-  /** The bucket owner, whose event quota is charged. Required by `register`. */
+  /** The bucket owner, who is charged for queued events. Needed only to register the consumer. */
   readonly owner?: string;
 }
 
@@ -24,8 +24,8 @@ export interface EventHandler {
    */
   handle(events: readonly VersionEvent[]): Promise<void>;
   /**
-   * Resynchronizes all versions of the bucket, after the log has dropped unhandled events. For a
-   * large bucket, it may instead durably request a later scan. New events keep arriving meanwhile.
+   * Called when the event log has dropped unhandled events. Must find the missed changes by
+   * scanning all versions of the bucket, or durably schedule such a scan. New events keep arriving.
    */
   compareAll(): Promise<void>;
 }
@@ -128,8 +128,7 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // Get each log's end (`advance(0)` only reads it) first: `compareAll` covers events up to
-    // there.
+    // Read each log's end with `advance(0)` before the rescan, which may miss later events.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -204,7 +203,7 @@ export interface EventLag {
   readonly hasMissedEvents: boolean;
 }
 
-/** Lists the consumers of a bucket by name. */
+/** Lists a bucket's event consumers with their lag, sorted by name. */
 export async function listEventConsumers(
   metadata: Pick<MetadataClient, 'queryIndex'>,
   { indexGroups, bucketId }: Omit<EventSource, 'name'>,

@@ -11,8 +11,8 @@ import { readEventLogs } from './read-event-logs';
 
 const POLL_MS = 250;
 /**
- * How often listeners switch to a new event consumer. Two periods must be shorter than the interval
- * of the job that removes abandoned consumers, or it would remove one that is in use (T3).
+ * How often listeners replace their consumer of the event log, so that old events can be dropped.
+ * Must be under half the interval of the cleanup job, or that would remove a consumer in use (T3).
  */
 const PERIOD_MS = 10_000;
 /** Events per read, which bounds the memory that a slow listener holds. */
@@ -32,17 +32,17 @@ interface TailParts {
 interface TailCursor {
   /** Position of the next event to read. */
   position: number;
-  /** The event consumers that listeners had registered in this log at the last poll. */
+  /** Names of the consumers that kept this log's events for streaming clients, at the last poll. */
   consumers: readonly string[];
 }
 
 /**
  * Streams bucket events to listeners, which may disconnect at any moment without cleaning up.
  *
- * T1 Listeners persist no position. All listeners of a bucket share one event consumer per
- *    `PERIOD_MS`, and remove all but the last two. So the log retains at most two periods.
+ * T1 The event log retains events only for registered consumers. A bucket's listeners register one
+ *    shared consumer every `PERIOD_MS` and remove all but the last two, which bounds the log.
  * T2 A listener gets each event once, in order per key, or it gets an error.
- * T3 The curator removes a consumer as abandoned if two of its sweeps in a row find it.
+ * T3 A cleanup job removes leftover consumers: those that it sees in two consecutive runs.
  * T4 All listeners of a process share one poll of each index group.
  */
 export class EventTails {
@@ -124,7 +124,7 @@ class BucketTail {
         if (log === null) throw eventsLost();
         const cursor = { position: log.next, consumers: consumersOf(log) };
         this.#cursors.set(parseIndexGroup(group).group, cursor);
-        // Clean up now, or short-lived listeners would pile up expired consumers.
+        // Remove the expired event log registrations of earlier clients, or they would pile up.
         await this.#removeExpired(group, cursor);
       }
     });
@@ -138,11 +138,11 @@ class BucketTail {
     }
   }
 
-  /** Yields the events up to the end of `log`. After a transient error, the next call resumes. */
+  /** Yields a bucket's unread events from one index group. Throws if any were lost. */
   async *read(group: string, log?: EventLogSummary): AsyncGenerator<readonly VersionEvent[]> {
     const cursor = required(this.#cursors.get(parseIndexGroup(group).group), 'log cursor');
     const consumers = log === undefined ? [] : consumersOf(log);
-    // If all earlier consumers are gone, the log may have been recreated, invalidating our cursor.
+    // A log is deleted with its last consumer, so only a surviving one proves it was not recreated.
     const isSameLog = consumers.some((name) => cursor.consumers.includes(name));
     if (log === undefined || !isSameLog || log.first > cursor.position) throw eventsLost();
     cursor.consumers = consumers;
@@ -167,12 +167,12 @@ class BucketTail {
 
   async #removeExpired(group: string, { consumers }: TailCursor): Promise<void> {
     const oldestKept = this.#consumerOf(-1);
-    // Do not remove expired consumers if they are the only ones: that would delete the event log.
+    // Keep at least one consumer: removing the last one deletes the event log that we are reading.
     if (consumers.every((name) => name < oldestKept)) return;
     for (const name of consumers) if (name < oldestKept) await this.#set(group, name, false);
   }
 
-  /** Names the event log consumer that all listeners share in a time period. Names sort by time. */
+  /** Names the event log consumer for one interval of `PERIOD_MS`. The names sort by time. */
   #consumerOf(periodsFromNow: number): string {
     const period = Math.floor(this.#parts.clock.wallMs() / PERIOD_MS) + periodsFromNow;
     return LISTENER_CONSUMER + String(period).padStart(10, '0');
@@ -189,7 +189,6 @@ function consumersOf({ consumers }: EventLogSummary): readonly string[] {
   return consumers.map(({ name }) => name).filter(isListenerConsumer);
 }
 
-/** Maps a transient error to null, so that a listener survives an election or a split. */
 function nullIfTransient(error: unknown): null {
   if (error instanceof StoreError && error.isRetryable) return null;
   throw error;

@@ -3,7 +3,7 @@ import type { DocumentKind, RuleBacklog } from '@azimuth/records';
 
 const REASON_PREFIX = 'DstNeedsHorizon:';
 
-/** The future date up to which a destination bucket must accept replica timestamps. */
+/** A replication destination that rejects versions as future-dated, and the latest such date. */
 interface NeededHorizon {
   readonly destination: string;
   /** YYYY-MM-DD, in UTC. */
@@ -11,8 +11,8 @@ interface NeededHorizon {
 }
 
 /**
- * The document that lists the replication destinations that reject future-dated versions, each with
- * the latest date rejected. The curator writes it for `azimuth status`.
+ * For `azimuth status`: the replication destinations that reject versions dated too far ahead of
+ * their own clock, each with the latest date rejected.
  */
 export const NEEDED_HORIZONS: DocumentKind<
   readonly (NeededHorizon & { readonly bucket: string })[]
@@ -23,7 +23,7 @@ export function horizonReason(timeMs: number): string {
   return REASON_PREFIX + new Date(timeMs).toISOString().slice(0, 10);
 }
 
-/** Returns the latest date of the versions that each destination rejected as future-dated. */
+/** For each replication destination, the latest version date that it rejected as in the future. */
 export function neededHorizons(rules: readonly RuleBacklog[]): readonly NeededHorizon[] {
   const days = new Map<string, string>();
   for (const { destination, failed } of rules) {

@@ -7,13 +7,13 @@ import { findScan } from './find-scan';
 
 const PARALLEL_MAX = 8;
 
-/** The copies of a bucket that have not arrived in other regions, over all index groups. */
+/** A summary of a bucket's versions that still await replication to other regions. */
 export interface ReplicationBacklog extends CopyBacklog {
-  /** Destinations with a pending copy whose age is unknown, as it is not in the event log yet. */
+  /** Destinations that have versions pending, but for which the oldest one's age is unknown. */
   readonly undated: readonly string[];
   /** The scans that queue existing versions for replication, running or finished. */
   readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
-  /** The last `verify --repair` that found versions missing at a destination. It may still run. */
+  /** The last `verify --repair`, running or finished, that found replicas missing. */
   readonly repair: BucketScan<'replication-repair'> | null;
 }
 
@@ -74,11 +74,11 @@ export function recoveryPointOf(
   );
   if (hasFailed || undated.includes(destination)) return null;
   const sinceMs = oldest.find((copy) => copy.destination === destination)?.sinceMs;
-  // While a repair scan runs, the destination may lack versions that are not queued yet.
+  // The result is unknown during a repair: it may yet find older versions that never arrived.
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;
-  // A bucket scan queues old versions with new timestamps, so after one the true lag is unknown.
+  // Backfilling existing versions dates them by when they were queued, which hides the true lag.
   const isScanned = scans.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
   return isScanned ? null : Math.min(sinceMs, readMs);
 }

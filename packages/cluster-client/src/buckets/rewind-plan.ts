@@ -11,14 +11,14 @@ const GROUPS_IN_PARALLEL = 8;
 type Plan = IndexQueries['PlanRewind'];
 type GroupPage = Plan['result'] & { readonly group: string };
 
-/** The steps of a bucket rewind for one range of keys. */
+/** The changes that roll one key range of a bucket back to an earlier point in time. */
 export interface RewindPage {
   readonly groups: readonly { readonly group: string; readonly steps: readonly RewindStep[] }[];
   /** The last key of the page; null on the final page. */
   readonly lastKey: string | null;
 }
 
-/** Plans the next page of a bucket rewind. The cursor is a key, so it survives index splits. */
+/** Plans the steps that restore the next page of a bucket's keys to an earlier time. */
 export async function planRewind(
   { metadata, view }: IndexAccess,
   query: Plan['args'],
@@ -30,7 +30,7 @@ export async function planRewind(
   });
   const pages = await overIndexGroups(view, async (groups) => {
     const firsts = await mapLimited(groups, GROUPS_IN_PARALLEL, (group) => plan(group));
-    // An index group may stop partway through a key. Resume it unless that key is past `end`.
+    // The merged page ends at `end`. Keep querying groups that stopped before it with no result.
     const end = lastKeyOf(firsts);
     return mapLimited(firsts, GROUPS_IN_PARALLEL, async (first) => {
       let page = first;
@@ -54,7 +54,7 @@ function isUpTo({ key }: { readonly key: string }, lastKey: string | null): bool
   return lastKey === null || compareKeys(key, lastKey) <= 0;
 }
 
-/** Returns the rewind steps of all index groups, sorted by key. */
+/** Returns what a point-in-time bucket restore must do with each key of a page, in key order. */
 export function stepsOf({ groups }: RewindPage): readonly RewindStep[] {
   return groups.flatMap(({ steps }) => steps).sort((a, b) => compareKeys(a.key, b.key));
 }

@@ -9,9 +9,9 @@ import type { VersionPage } from './scan-versions';
 
 const ATTEMPTS_MAX = 5;
 /**
- * Time limit for opening a snapshot in all index groups. Each group then delays write responses for
- * `SCAN_HOLD_MS`, and the snapshots are consistent only if all these delays overlap. The 10 %
- * margin covers clock drift.
+ * Time limit for opening a snapshot in all index groups. After opening its own, a group
+ * acknowledges no write for `SCAN_HOLD_MS`. If all open within that time, no snapshot has a write
+ * that depends on one that another lacks. The 10 % margin covers clock drift.
  */
 const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
 

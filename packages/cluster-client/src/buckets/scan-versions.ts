@@ -23,7 +23,7 @@ export interface VersionScan {
 }
 
 export interface VersionPage {
-  /** The page's versions, each with its `head` field filled in. */
+  /** The page's versions, each with its full metadata in `head`. */
   readonly versions: readonly ListVersionEntry[];
   /** False when a key has so many versions that the next page begins with more of them. */
   readonly isKeyComplete: boolean;
@@ -62,7 +62,7 @@ export async function* scanVersions(
   yield* mergeVersions(cursors);
 }
 
-/** Merges the index groups' sorted listings. Yields a page whenever a cursor was refilled. */
+/** Merges several sorted version listings into one, page by page. */
 async function* mergeVersions(cursors: readonly VersionCursor[]): AsyncGenerator<VersionPage> {
   let versions: ListVersionEntry[] = [];
   for (;;) {

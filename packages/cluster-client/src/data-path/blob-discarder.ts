@@ -59,7 +59,6 @@ export class BlobDiscarder {
     }
   }
 
-  /** Resolves when no deletion is left. */
   async idle(): Promise<void> {
     if (this.#running === 0) return;
     await new Promise<void>((resolve) => this.#onIdle.push(resolve));

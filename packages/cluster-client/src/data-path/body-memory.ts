@@ -8,16 +8,16 @@ import type { Allocation } from './stripe-pool';
 
 const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
-/** Above this many concurrent reads, an account keeps the disks busy without read-ahead. */
+/** An account with more concurrent reads gets no read-ahead: it keeps the disks busy anyway. */
 const READS_WITH_READ_AHEAD_MAX = 128;
-/** Limits of the I/O buffer pool. They also bound this process's disk queue, and so latency. */
+/** Limits on the shard I/O that this process has in flight, which keep disk queues short. */
 const IO_BYTES_MAX = 48 * MIB;
 const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
 /**
- * Prefixed to an account's name to give its small and anonymous uploads a separate memory queue.
- * That queue may use half of the memory that other queues are not using.
+ * An account's small and anonymous uploads wait for buffers in a separate queue, named by this
+ * prefix plus the account. That queue may use half of the memory that other queues are not using.
  */
 const HALF_SHARE = 'half ';
 /** Number of upload buffers that one account's large uploads must leave free for other uploads. */
@@ -38,7 +38,7 @@ export class BodyMemory {
   readonly uploads: StripePool;
   /** Number of blob reads in progress, by sender. The readers update it. */
   readonly reads = new Tally<string | undefined>();
-  /** Read-ahead buffers, held for as long as the client takes to receive (B2). */
+  /** Read-ahead buffers for downloads, held until the client has received their bytes. */
   readonly #readAhead: StripePool;
   readonly #io: StripePool;
   readonly #ioBytes = new Tally<Direction>();
@@ -48,7 +48,8 @@ export class BodyMemory {
     const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
     const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));
     const shared = { arena, clock, share: 3 / 4 };
-    // Reserve the end of memory for I/O buffers: those held by slow clients would fragment it (B3).
+    // Slow clients hold buffers for long, which fragments memory. So keep their buffers out of the
+    // last `ioBytes`, which are reserved for shard I/O (B3).
     const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
     const budgetBytes = arena.freeBytes - ioBytes - readAheadBytes;
     const uploadsMax = Math.min(transfersMax, budgetBytes / MIB);
@@ -74,13 +75,13 @@ export class BodyMemory {
     return this.#readAhead.isTight;
   }
 
-  /** Returns memory that a read may keep while it waits for its client, or null (B2). */
+  /** Allocates a read-ahead buffer; null if memory is short or `sender` has too many reads (B2). */
   tryReadAhead(sizeBytes: number, sender: string | undefined): Allocation | null {
     if (this.reads.of(sender) > READS_WITH_READ_AHEAD_MAX) return null;
     return this.#readAhead.tryAllocate(sizeBytes, sender);
   }
 
-  /** Waits for the buffer of an upload (B1). @throws StoreError OVERLOADED, CANCELLED */
+  /** Allocates an upload's buffer, waiting for memory. @throws StoreError OVERLOADED, CANCELLED */
   admit(bufferBytes: number, upload: WriteOptions): Promise<Allocation> {
     const { sizeBytes, sender, signal, admission } = upload;
     const hasHalf = upload.isAnonymous === true || sizeBytes <= SMALL_UPLOAD_BYTES_MAX;

@@ -14,15 +14,15 @@ const ENTRY_BYTES = 4;
 const RATIO_MAX = 0.9;
 /** A blob is stored uncompressed if this many frames at its start compress poorly. */
 const TRIAL_FRAMES = 4;
-/** Compressed frames cached from the sizing pass for the write. The rest is compressed twice. */
+/** Frames cached when a blob is compressed to learn its size. Writing it recompresses the rest. */
 const KEPT_FRAMES = 4;
 
 /** Pushes bytes `[from, to)` of a blob or stream into a sink. */
 export type RangeReader = (range: ByteRange, sink: ByteSink) => Promise<void>;
 
 /**
- * Prepares the compressed form of `plainBytes` bytes; null when it saves too little. A write needs
- * its size in advance, so this function reads all bytes, and the source reads most of them again.
+ * Returns a compressed stream of the input; null if compression saves too little. The input is read
+ * twice: now to learn the compressed size, and again when the stream is consumed.
  */
 export async function compressedSource(
   read: RangeReader,

@@ -13,14 +13,14 @@ import type { ReadHedging } from './read-hedging';
 export interface DataPathOptions {
   readonly view: ClusterView;
   readonly storage: StorageClient;
-  /** The erasure codec. Its memory holds the bodies in flight; see `BodyMemory`. */
+  /** The erasure codec. Its memory also buffers the data of uploads and downloads. */
   readonly codec: Codec;
   /** Most concurrent transfers that the file descriptor limit allows. Default: no limit. */
   readonly transfersMax?: number | undefined;
   readonly clock: Clock;
   /**
-   * Time source for new blob ids, on which backups and orphan collection rely. Default: `clock`,
-   * which is safe only on a gateway, where request signatures bound the clock skew.
+   * The creation time to put in new blob ids. Backups and garbage collection read a blob's age from
+   * it. Default: `clock`, which is safe only on a gateway, where a skewed clock fails requests.
    */
   readonly blobTimeMs?: (() => number) | undefined;
   readonly random: Random;

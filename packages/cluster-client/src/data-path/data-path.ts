@@ -10,8 +10,8 @@ export interface StoredRange extends ByteRange {
    */
   readonly isUnchecked?: boolean | undefined;
   /**
-   * Set if the sink buffers chunks of this size, counted from `from`, and blocks only between
-   * chunks. When memory is low, the read then prefetches only to the end of the current chunk.
+   * Set if the consumer always accepts a whole chunk of this size, counted from `from`, without
+   * backpressure. When memory is low, the read then prefetches only to the end of that chunk.
    */
   readonly chunkBytes?: number;
 }
@@ -21,7 +21,7 @@ export interface WriteOptions {
   readonly sizeBytes: number;
   /** The length without encryption tags. Size thresholds, such as for inlining, apply to it. */
   readonly nominalBytes?: number;
-  /** Index slot of the key (`indexSlotOfKey`). It becomes a part of the blob id. */
+  /** The hash partition of the object's key (`indexSlotOfKey`). It is embedded in the blob id. */
   readonly indexSlot: number;
   /** Digests to compute while the body is stored. */
   readonly digests: readonly ChecksumAlgorithm[];
@@ -56,20 +56,19 @@ export interface WrittenBody {
 /** Stores and fetches object bodies. Knows placement and shards, but no HTTP, XML or keys. */
 export interface DataPath {
   /**
-   * Stores a body. Returns when the body is durable and survives the loss of any one live zone or,
-   * with the spread `one-zone`, of any one node of its zone. `data.missing` names the shards that
-   * failed within that rule. Nobody can read the body until the caller commits `data`.
+   * Stores a body. Returns once it would survive the loss of any one live zone or, for a
+   * single-zone body, of any one node. Some shard writes may still have failed; the result lists
+   * them in `data.missing`. The body is invisible until the caller commits `data` to the metadata.
    *
    * Errors: QUORUM_NOT_REACHED, OVERLOADED, UNAVAILABLE (stale cluster view), CANCELLED, and the
-   * errors of the source. After an error, everything that was written is discarded in the
-   * background.
+   * errors of the source. After an error, all written shards are discarded in the background.
    */
   write(source: ByteSource, options: WriteOptions): Promise<WrittenBody>;
 
   /**
-   * Reads bytes `[from, to)` of a body and pushes them into `sink`. Every pushed byte is verified,
-   * but an error may follow after some bytes. Errors: TOO_FEW_SHARDS, ZONE_OUT (the only zone with
-   * the body is out), SHARD_CORRUPT, CANCELLED. `sender` is as for a write.
+   * Reads bytes `[from, to)` of a body into `sink`. Every pushed byte is verified, but an error may
+   * follow after some bytes. Buffer memory is charged to the account `sender`. Errors:
+   * TOO_FEW_SHARDS, ZONE_OUT (the only zone with the body is down), SHARD_CORRUPT, CANCELLED.
    */
   read(
     body: VersionBody,

@@ -1,7 +1,8 @@
 /**
- * The format of an encrypted stream (E-10): chunks of 256 KiB in AES-256-GCM, each including its
- * tag. The nonce is the stream's 8 bytes and the index of the chunk (u32, big-endian). The
- * associated data is a final flag (u8), the stream's number (u32) and the name of the object.
+ * The format of an encrypted stream, which is an object body or one part of it (E-10): chunks of
+ * 256 KiB in AES-256-GCM, each including its tag. The nonce is 8 random bytes per stream, then the
+ * chunk index (u32, big-endian). The associated data is a last-chunk flag (u8), the stream's part
+ * number or index in the body (u32), and the object's name.
  *
  * @see Hoang et al., "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance", 7
  */
@@ -36,7 +37,7 @@ export interface BodyKey {
   readonly isForeign?: boolean;
 }
 
-/** Computes the inputs of the ciphers for each chunk of a stream. */
+/** Computes the nonce and associated data for each chunk of an encrypted stream. */
 class Framing {
   readonly #keys: BodyKey;
   readonly #sizeBytes: number;
@@ -87,7 +88,7 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
     open.missingBytes -= piece.length;
     return open.outer.update(open.inner?.update(piece) ?? piece);
   };
-  // Not `async`: whenever a sink returns a promise, the body's socket is paused and resumed.
+  // Not `async`, for speed: each returned promise pauses and resumes the upload's socket.
   const push = (bytes: Uint8Array, sent?: Buffer): Promise<void> | undefined => {
     if (sent !== undefined) freeBuffer(sent);
     if (current?.missingBytes === 0) {
@@ -140,10 +141,10 @@ class Decryption {
   #tagBytes = 0;
   #index: number;
   #current: OpenChunk<DecipherGCM> | null = null;
-  /** Plaintext that is not pushed yet. It starts at stream offset `#batchFrom`. */
+  /** Plaintext not yet passed to the sink. It starts at stream offset `#batchFrom`. */
   #batch: Buffer[] = [];
   #batchFrom: number;
-  /** False while the source asks for a flush, which it does when memory is tight. */
+  /** False when memory is tight: each decrypted chunk is then passed on at once. */
   #isBatching = true;
 
   constructor(keys: BodyKey, stream: EncryptedStream, range: ByteRange, sink: ByteSink) {

@@ -13,7 +13,7 @@ import type { BodyKey } from './encrypted-chunks';
  * Wraps a data path to encrypt one version's body. Digests cover the plaintext. The erasure code
  * and the page checksums see only ciphertext, so repair and scrub need no key (E-10).
  *
- * @param firstNumber the number of the first stream that is written: the part number, or 0.
+ * @param firstNumber the part number of the first write, or 0. Each further write counts up.
  */
 export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber = 0): DataPath {
   let nextNumber = firstNumber;
@@ -74,7 +74,7 @@ export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber =
   };
 }
 
-/** Returns a body's encrypted streams. Throws unless their authenticated part numbers ascend. */
+/** Returns a body's separately encrypted parts. Throws if they have been reordered. */
 function orderedStreams({ streams = [] }: VersionBody): readonly EncryptedStream[] {
   if (streams.every(({ number }, index) => number > (streams[index - 1]?.number ?? -1)))
     return streams;

@@ -6,7 +6,7 @@ const HEDGE_DELAY_MS_MAX = 750;
 /** Hedged reads as a fraction of all reads. Bounds the load added to an already slow cluster. */
 const HEDGE_RATIO = 0.05;
 const HEDGE_TOKENS_MAX = 20;
-/** How far stalled and failed reads may overdraw the budget for hedged reads, in requests. */
+/** How far below zero the hedge token bucket may go to replace stalled or failed reads. */
 const HEDGE_DEBT_MAX = 20;
 const SAMPLES = 256;
 const RECOMPUTE_EVERY = 32;
@@ -14,7 +14,7 @@ const RECOMPUTE_EVERY = 32;
 const SMALL_BYTES_MAX = 128 * 1024;
 const SLOW_FACTOR = 4;
 const SLOW_MS_MIN = 40;
-/** Interval of the small test reads of a slow disk. They are sent in addition to client reads. */
+/** Interval of the background reads that measure whether a slow disk has recovered. */
 const PROBE_INTERVAL_MS = 1_000;
 /**
  * Limits the hedge delay to this many medians. When a fifth of all reads are slow, the 95th
@@ -62,15 +62,14 @@ class LatencyWindow {
 }
 
 /**
- * Decides when to read one shard more than needed, and which disks to ask last (Dean and Barroso,
- * "The Tail at Scale"). An extra read is sent after the 95th percentile of recent reads. The number
- * of extra reads is limited, so that they do not make an overload worse.
+ * Decides when to hedge (read one shard more than needed), and which disks to ask last (Dean and
+ * Barroso, "The Tail at Scale"). A hedge is sent after the 95th percentile of recent latencies.
+ * Extra reads have a budget, so that they do not make an overload worse.
  *
- * E1 Optional requests are hedges (also those of stalls), probes, and reads that decode around a
- *    disk that is only slow. They are at most 5 % of all requests, plus a burst of HEDGE_TOKENS_MAX
- *    + HEDGE_DEBT_MAX.
- * E2 Necessary extra requests are always sent, but they use the same budget: while shards are
- *    replaced, nothing is hedged.
+ * E1 Optional reads (hedges, latency probes, and parity reads that avoid a slow disk) are at most 5
+ *    % of all reads, plus a burst of HEDGE_TOKENS_MAX + HEDGE_DEBT_MAX.
+ * E2 Reads that replace an unavailable shard are always sent. They use up the same budget, so
+ *    hedging stops while there are many.
  */
 export class ReadHedging {
   readonly #clock: Clock;
@@ -100,7 +99,7 @@ export class ReadHedging {
     this.#tokens = Math.min(HEDGE_TOKENS_MAX, this.#tokens + requests * HEDGE_RATIO);
   }
 
-  /** Charges extra reads to the hedge budget; false if it is spent. Stalled reads may overdraw. */
+  /** Takes tokens for hedged reads; false if too few. With `isStalled`, some debt is allowed. */
   trySpend(requests: number, isStalled = false): boolean {
     const floor = isStalled ? -HEDGE_DEBT_MAX : 0;
     if (this.#tokens - requests < floor) return false;
@@ -109,7 +108,7 @@ export class ReadHedging {
     return true;
   }
 
-  /** Charges the hedge budget for replacement reads, which are never refused (E2). */
+  /** Charges reads that replace failed ones to the hedge budget. They are never refused (E2). */
   replace(requests: number): void {
     this.#counts.replacement += requests;
     this.#tokens = Math.max(-HEDGE_DEBT_MAX, this.#tokens - requests);

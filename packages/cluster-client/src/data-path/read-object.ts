@@ -16,9 +16,9 @@ import type { ShardWindow } from './stripe-reader';
 /** Number of stripes in one request to each shard. Fewer while memory is scarce. */
 const WINDOW_STRIPES_MAX = 4;
 
-/** Without read-ahead memory, a read fetches at most this much at a time: one block. */
+/** Maximum bytes fetched at a time by a read that got no memory for read-ahead buffers. */
 const STEP_BYTES = 256 * 1024;
-/** Chunk size for the sink when a read has no read-ahead. Small, as decryption and TLS copy it. */
+/** Bytes delivered at a time by a read that got no memory for read-ahead buffers. */
 const PIECE_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
@@ -76,9 +76,9 @@ function readPart(
 interface OpenWindow {
   readonly reader: StripeReader;
   readonly isRead: Promise<void>;
-  /** The bytes of the blob that the window holds. */
+  /** The byte range of the blob that `reader` fetches. */
   readonly range: ByteRange;
-  /** False when the bytes are in a shared I/O buffer, which a slow client must never hold. */
+  /** True if the buffer may be held while waiting for the client; false if other I/O needs it. */
   readonly isReadAhead: boolean;
 }
 
@@ -132,7 +132,7 @@ export async function readBlob(
   }
 }
 
-/** Returns the end offset in the blob of a read without read-ahead that starts at `from`. */
+/** Returns the blob offset at which a read starting at `from` ends when read-ahead is off. */
 function stepEnd(range: StoredRange, from: number): number {
   const { chunkBytes = Infinity } = range;
   const chunkEnd = from - ((from - range.from) % chunkBytes) + chunkBytes;
@@ -143,8 +143,8 @@ function stepEnd(range: StoredRange, from: number): number {
 function windowEnd(layout: StripeLayout, from: number, count: number): number {
   const stripeBytes = layout.profile.k * layout.blockBytes;
   const endStripe = Math.floor(from / stripeBytes) + count;
-  // Read a tiny final stripe together with this window. Such stripes are common, because encryption
-  // tags push a round body size just past a stripe boundary.
+  // If only a tiny last stripe would remain, include it in this read. That is common, because
+  // encryption tags push a round body size just past a stripe boundary.
   const isTailNext = endStripe === layout.fullStripes && layout.tailBlockBytes < PAGE_BYTES;
   return (endStripe + Number(isTailNext)) * stripeBytes;
 }

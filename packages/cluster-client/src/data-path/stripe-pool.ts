@@ -90,7 +90,7 @@ export class StripePool {
     throw limitReached('bodyMemoryBytes', this.#usedBytes, budgetBytes);
   }
 
-  /** An allocation's cost in permits. A minimum lets one semaphore limit both bytes and count. */
+  /** The bytes charged to the budget, rounded up so that at most `allocationsMax` buffers fit. */
   #chargeOf(sizeBytes: number): number {
     const { budgetBytes, allocationsMax } = this.#options;
     return Math.max(sizeBytes, Math.floor(budgetBytes / allocationsMax));

@@ -17,7 +17,7 @@ import type { ReadShardOptions } from '../storage/storage-client';
 import type { DataPathContext } from './data-path-context';
 import type { Allocation } from './stripe-pool';
 
-/** A range of every shard of a blob, and the data shards that are wanted. */
+/** A request to read the same byte range from some data shards of a blob. */
 export interface ShardWindow {
   readonly blob: BlobRef;
   /** The placement group to read from. Default: the blob's group in the current cluster map. */
@@ -32,9 +32,9 @@ export interface ShardWindow {
 
 const ROUNDS_MAX = 3;
 const ROUND_PAUSE_MS = 150;
-/** A shard read this slow counts as stalled, and may overdraw the hedge budget. */
+/** A shard read this slow is stalled: it may be hedged even beyond the limit on hedged reads. */
 const STALL_MS = 750;
-/** How often a stalled, unhedged shard read checks whether its node was marked down. */
+/** How often a stalled shard read checks whether its node was marked down. */
 const STALL_AGAIN_MS = 250;
 const GROUP_WAIT_MS = 1_000;
 /** A shared abort reason. Without one, each abort builds an exception with a stack trace. */
@@ -50,16 +50,15 @@ interface ShardRead {
  * Reads one window (the same byte range of each shard) of a blob into the codec's memory.
  *
  * R1 It succeeds only with every wanted data shard, either read and verified, or computed from k
- *    verified shards. In an unchecked window the caller verifies them.
- * R2 A failed shard, or one whose node is marked down meanwhile, is replaced at once. A slow shard
- *    is hedged within the budget.
+ *    verified shards. With `isUnchecked`, the caller verifies them instead.
+ * R2 If a read fails or its node is marked down, another shard is read at once. A slow read is
+ *    hedged if `ReadHedging` allows it.
  * R3 Memory is freed only when no read can write into it any more.
  * R4 A shard is never read twice at the same time: one read could overwrite verified bytes.
- * R5 A disk that is marked down is the last resort. It is read when the others are too few or have
- *    stalled, because its node may be held down, or be cut off from the root leader only.
- * R6 It allocates at most one I/O buffer, for all shards that it may need (B3 of `BodyMemory`). A
- *    window with read-ahead memory frees that buffer when it is read. Any other window must be
- *    released without waiting for a client.
+ * R5 A disk marked down may still respond, so it is tried if the others are too few or stall.
+ * R6 Other reads queue for I/O buffers, so never hold one while waiting for memory or a client (B3
+ *    of `BodyMemory`). Hence one buffer covers all shards. If the result goes to read-ahead memory,
+ *    the buffer is freed when the read ends. Otherwise the caller must release the window promptly.
  */
 export class StripeReader {
   readonly #context: DataPathContext;
@@ -73,19 +72,19 @@ export class StripeReader {
     this.#abort.abort(RELEASED);
     this.#wake?.();
   };
-  /** Arena offset of each shard's bytes. */
+  /** By shard index, the offset of the shard's buffer in the erasure codec's memory. */
   readonly #offsets = new Map<number, number>();
   #readAhead: Allocation | null = null;
   #io: Allocation | null = null;
-  /** Callbacks that free the read-ahead buffer, and buffers lent by an in-process storage node. */
+  /** Each callback frees a buffer: one for read-ahead, or one lent by a local storage node. */
   readonly #frees: (() => void)[] = [];
-  /** Completed reads by shard index. The bytes are in the arena or in a storage node's buffer. */
+  /** Completed reads by shard index. */
   readonly #done = new Map<number, { readonly reader: ShardReader; readonly bytes: Uint8Array }>();
   readonly #reading = new Map<number, ShardRead>();
   readonly #settling: Promise<void>[] = [];
   /** Shards that their disk reported missing or corrupt. They are not retried. */
   readonly #damaged = new Set<number>();
-  /** Disks whose node refused or cut the last connection. Other failures may be caused by load. */
+  /** Disks whose node refused or cut the last connection, and so seems down rather than busy. */
   readonly #unreached = new Set<DiskId>();
   /** Disks that were marked down and also failed a last-resort read (R5). Retries skip them. */
   readonly #confirmedDown = new Set<DiskId>();
@@ -122,10 +121,10 @@ export class StripeReader {
     return reader;
   }
 
-  /** Reads the window; always `release` it. Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. */
+  /** Reads the blocks. Always call `release`. Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. */
   read(): Promise<void> {
     const reading = this.#read();
-    // On failure, free the I/O buffer now (R6): a slow client may delay `release` for long.
+    // On failure, free the I/O buffer now: a slow client may delay `release` for a long time.
     this.#running = reading.catch(() => this.#abortReads().then(() => this.#freeIo()));
     return reading;
   }
@@ -189,12 +188,11 @@ export class StripeReader {
       : new StoreError('TOO_FEW_SHARDS', detail, this.#lastError);
   }
 
-  /** True when the shard was read or is being read. */
   #isRequested(shardIndex: number): boolean {
     return this.#done.has(shardIndex) || this.#reading.has(shardIndex);
   }
 
-  /** Bytes `[from, to)` of a wanted shard. */
+  /** Returns bytes `[from, to)` of one of the shards that this reader was asked to fetch. */
   bytes(shardIndex: number, from: number, to: number): Uint8Array {
     const { blob, fromBytes } = this.#window;
     const [anyCopy] = this.#done.keys();
@@ -255,7 +253,7 @@ export class StripeReader {
     }).filter(({ isDown, diskId }) => !isDown || !this.#confirmedDown.has(diskId));
   }
 
-  /** Sends small reads to disks that were slow, into separate memory. Nobody waits for them. */
+  /** Sends small background reads to disks that were slow, to learn whether they have recovered. */
   #probeSlow(readers: readonly ShardReader[]): void {
     const { hedging, storage, clock } = this.#context;
     const { blobId } = this.#window.blob;
@@ -268,8 +266,7 @@ export class StripeReader {
         .then(
           () => hedging.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
           (error: unknown) => {
-            // Report a bad shard now, because only probes read from a slow disk. Record no latency:
-            // an error response does not show how long a read takes.
+            // Client reads avoid this slow disk and would not find the damage, so report it here.
             if (isDamage(error)) this.#noteDamage({ shardIndex, diskId }, error);
           },
         )
@@ -277,7 +274,7 @@ export class StripeReader {
     }
   }
 
-  /** Reads only the wanted shards when all of them look healthy, else the first k shards. */
+  /** Starts the initial shard reads, before any hedged read or retry. */
   async #startPrimaries(): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k } = blob.profile;
@@ -288,7 +285,7 @@ export class StripeReader {
     for (const reader of primaries) this.#start(reader);
   }
 
-  /** Chooses the first shards to read. Extra reads to avoid a slow disk use the hedging budget. */
+  /** Chooses the first shards to read. Avoids slow disks if the limit on extra reads allows. */
   #choosePrimaries(): readonly ShardReader[] {
     const { blob, wanted } = this.#window;
     const { view, hedging } = this.#context;
@@ -365,8 +362,8 @@ export class StripeReader {
   }
 
   /**
-   * Sends hedged reads for as many other shards as are still missing. Prefers other zones, because
-   * a partition may be the cause of the delay. Repeated when these are unresponsive too.
+   * Hedges slow reads by requesting one alternative shard for each shard still needed. Prefers
+   * zones without a pending read, because a network partition may be the cause of the delay.
    */
   async #hedge(isStalled: boolean): Promise<void> {
     const stalledZones = new Set([...this.#reading.values()].map(({ reader }) => reader.node.zone));
@@ -383,9 +380,9 @@ export class StripeReader {
   }
 
   /**
-   * Aborts reads from nodes that were marked down after the read began. A last-resort read from a
-   * node that was already down (R5) is aborted only if it stalls and its disk has failed recently.
-   * That keeps reads from an unreachable zone from piling up in memory.
+   * Aborts shard reads from nodes that are marked down, so that they do not pile up in memory. If
+   * the node was already down when the read began, the read is a last resort (R5), and is aborted
+   * only if it stalls and its disk has failed recently.
    */
   #abandonDown(isStalled: boolean): void {
     const { view } = this.#context;
@@ -401,7 +398,7 @@ export class StripeReader {
     for (const reader of readers) this.#start(reader);
   }
 
-  /** Assigns buffer offsets to the shards of `readers` and to the wanted shards (R6). */
+  /** Assigns buffer space to the shards about to be read, and to those to be decoded (R6). */
   async #assignBuffers(readers: readonly ShardReader[]): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k, m } = blob.profile;
@@ -548,7 +545,7 @@ function isDamage(error: unknown): error is StoreError {
   return hasCode(error, 'SHARD_NOT_FOUND', 'SHARD_CORRUPT', 'SHARD_SIZE_MISMATCH');
 }
 
-/** True when the node was unreachable. An overloaded node's kernel still accepts connections. */
+/** True if the node was unreachable. A timeout after connecting may only mean that it is busy. */
 function isUnreached(error: unknown): boolean {
   if (hasCode(error, 'TIMEOUT')) return error.detail['phase'] === 'connect';
   return hasCode(error, 'UNAVAILABLE');

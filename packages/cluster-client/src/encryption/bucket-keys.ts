@@ -82,8 +82,8 @@ export class BucketKeys {
   }
 
   /**
-   * Retires all keys of a bucket, and rewraps each with the newest version of its KMS key if that
-   * is usable. Idempotent for the same `retiredMs`.
+   * Stops using the bucket's existing encryption keys for new objects. Rewraps each with the newest
+   * version of its KMS key, if that is usable. Idempotent for the same `retiredMs`.
    */
   async retire(bucket: BucketRecord, retiredMs: number): Promise<void> {
     if (bucketKeysOf(bucket).some((entry) => entry.retiredMs === retiredMs)) return;
@@ -120,7 +120,7 @@ export class BucketKeys {
     return key;
   }
 
-  /** Updates the bucket's keys by compare-and-swap, because a lost update would lose data. */
+  /** Updates a bucket's encryption keys by compare-and-swap, so that no new key is overwritten. */
   async #change(bucket: BucketRecord, change: Change): Promise<readonly BucketKey[]> {
     const target = { name: bucket.name, bucketId: bucket.bucketId, configuration: 'bucket-keys' };
     const tryOnce = async (): Promise<readonly BucketKey[]> => {

@@ -17,9 +17,9 @@ export function newEtagKey(): Buffer {
 export class DataKey {
   /** The key material. A private field, so that it cannot end up in a log line. */
   readonly #secret: Buffer;
-  /** Bucket id and object key. The wrapping and every encrypted chunk are bound to them. */
+  /** Bucket id and object key. Unwrapping and decryption fail under any other name. */
   readonly name: string;
-  /** True when the ciphertext came from another cluster, so a wrong tag is not our fault. */
+  /** True if another cluster encrypted the data, so a bad GCM tag may not be local corruption. */
   readonly #isForeign: boolean;
 
   constructor(secret: Buffer, name: string, isForeign = false) {
@@ -54,7 +54,7 @@ export class DataKey {
     );
   }
 
-  /** Returns the ETag: the MD5, encrypted if there is an `etagKey`. Replication can decrypt it. */
+  /** Returns the ETag: the MD5, encrypted with `etagKey` if there is one. */
   etagOf(md5: string): string {
     const { etagKey } = this;
     return etagKey === null

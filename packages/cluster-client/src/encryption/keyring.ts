@@ -109,8 +109,8 @@ export class Keyring {
   }
 
   /**
-   * Finds a key by its id, its ARN, an alias or the ARN of an alias. Any other name counts as an
-   * alias without its prefix, because clients of other stores name keys that way.
+   * Finds a key by its id, its ARN, an alias or the ARN of an alias. A bare `NAME` means
+   * `alias/NAME`, because clients of other stores name keys that way.
    *
    * @param accountId the account for a name that is not an ARN.
    * @throws StoreError KMS_KEY_NOT_FOUND
@@ -170,7 +170,7 @@ export class Keyring {
           if (key === null) throw keyNotFound(keyId);
           return change(key);
         },
-        // State changes are exempt from the quota, so a key can always be disabled or deleted.
+        // Charge no account's quota for a state change, so a key can always be disabled or deleted.
         (next, before) => (next.state === before?.state ? next.accountId : undefined),
       );
     return this.limiter.changeDocument(accountId, store, () => this.keys.all().get(keyId));
@@ -178,7 +178,7 @@ export class Keyring {
 
   /** Returns the key with new material. The old material still decrypts. */
   rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
-    // Prove our root key by unwrapping existing material, so we never wrap with a key others lack.
+    // Throw if our root key cannot unwrap existing material: other nodes could not unwrap ours.
     const witness = [key, ...this.keys.all().values()].find(
       ({ materials }) => materials.length > 0,
     );
@@ -218,11 +218,11 @@ export class Keyring {
   }
 
   /**
-   * Destroys and rotates the keys that are due. Returns the ids of the destroyed keys.
+   * Destroys and rotates the KMS keys that are due. Returns the ids of the destroyed keys.
    *
-   * @param windowMs a key stays at least so long after its deletion was asked for
-   * @param lockEndOf as `lockEndOfKey`. A version can get its lock while its key is pending
-   *   deletion. The key then stays until the lock ends (E-12).
+   * @param windowMs minimum time from a key's deletion request to its destruction
+   * @param lockEndOf returns when the last Object Lock ends on the versions that a key encrypts.
+   *   The key is kept until then, even if the lock was set after the deletion request (E-12).
    */
   async maintain(
     nowMs: number,

@@ -6,8 +6,8 @@ import type { KeyRecord, Keyring } from './keyring';
 
 /**
  * Version of the KMS ciphertext format: format (1 byte), key id (16), locator length (u16),
- * locator, encrypted bytes. The locator identifies the AES key. It is the key version in decimal,
- * or a data key wrapped by the key server.
+ * locator, encrypted bytes. The locator tells which AES key to use: it holds either the KMS key's
+ * version in decimal, or a data key wrapped by the external key server.
  */
 const FORMAT = 1;
 const LOCATOR_AT = 19;
@@ -80,12 +80,12 @@ export class Kms {
 export function keyIdOfCiphertext(ciphertext: Buffer): string {
   if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
     throw new StoreError('DECRYPTION_FAILED');
-  // Avoid `formatUuid`: it overwrites the UUID version and variant bits, hiding any tampering.
+  // `formatUuid` overwrites the version and variant bits, so an altered key id could still match.
   const hex = ciphertext.toString('hex', 1, LOCATOR_AT - 2);
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** Returns an encryption context in canonical order, which storage need not preserve. */
+/** Returns an encryption context's pairs sorted by name, so that equal contexts encode equally. */
 export function sortedPairs(context: EncryptionContext = {}): readonly (readonly string[])[] {
   return Object.entries(context).sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -11,11 +11,11 @@ const RECORD = 'cluster';
 export interface RootKeyRecord {
   /** Root key fingerprints. The first key encrypts; others remain until rotation completes. */
   readonly needed: readonly string[];
-  /** A new value asks every node for a {@link RootKeyReport}. */
+  /** A request id. When it changes, every node reports which root keys it holds. */
   readonly rollCall?: string | undefined;
 }
 
-/** The root key fingerprints that a node holds. Reported on request, and while it lacks a key. */
+/** The fingerprints of the root keys that a node has, as it publishes them in the metadata. */
 export interface RootKeyReport {
   readonly held: readonly string[];
   readonly rollCall?: string | undefined;
@@ -30,7 +30,7 @@ export interface RootKeyReport {
  * R2 A process that lacks a needed key encrypts nothing.
  */
 export class RootKey {
-  /** The nodes' root key reports, by `ROLE/NODE`. */
+  /** The fingerprints of the root keys that each node has, by `ROLE/NODE`. */
   readonly reports: Documents<RootKeyReport>;
   readonly #records: Documents<RootKeyRecord>;
   /** The configured root keys by fingerprint, in the order of the settings. */
@@ -47,7 +47,7 @@ export class RootKey {
     return [...this.#keys.keys()];
   }
 
-  /** The cluster's root key record from the cached view; null until a gateway has run. */
+  /** Which root keys the cluster uses (cached); null until the first gateway records that. */
   get record(): RootKeyRecord | null {
     return this.#records.all().get(RECORD) ?? null;
   }
@@ -66,20 +66,20 @@ export class RootKey {
     return this.missing().length === 0;
   }
 
-  /** All keys of the settings, for `decryptText`. @throws StoreError KMS_UNAVAILABLE */
+  /** All configured root keys, concatenated. @throws StoreError KMS_UNAVAILABLE without any */
   decryptionKeys(): Buffer {
     if (this.#keys.size > 0) return Buffer.concat([...this.#keys.values()]);
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'the setting rootKey is missing' });
   }
 
-  /** The cluster's required root keys, concatenated. @throws StoreError KMS_UNAVAILABLE (R2) */
+  /** The root keys in use, concatenated. @throws StoreError KMS_UNAVAILABLE if we lack one (R2) */
   encryptionKeys(): Buffer {
     const { record } = this;
     return record === null ? this.decryptionKeys() : selectRootKeys(this.#keys, record.needed);
   }
 }
 
-/** Splits the setting `rootKey` into its keys, by fingerprint and in its order. */
+/** Splits concatenated root keys into a map by fingerprint, preserving their order. */
 export function rootKeysOf(rootKey: Buffer | null | undefined): ReadonlyMap<string, Buffer> {
   const keys = rootKey == null ? [] : splitRootKey(rootKey);
   return new Map(keys.map((key) => [fingerprintOf(key), key]));

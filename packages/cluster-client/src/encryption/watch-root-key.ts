@@ -7,7 +7,7 @@ import type { RootKey } from './root-key';
 
 /** A node that lacks a root key repeats its report this often. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** First poll interval. Short, as gateways may use different root keys until one is recorded. */
+/** Initial interval between checks of this node's root key against the cluster's. It then grows. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {
@@ -19,8 +19,8 @@ interface WatchOptions {
 }
 
 /**
- * Reports this node's root keys to the cluster on request, and while it lacks a needed one.
- * Otherwise it sends nothing. Returns the function that stops it.
+ * Publishes the fingerprints of this node's root keys when the cluster asks for them, and while the
+ * node lacks a key that the cluster needs. Returns the function that stops it.
  */
 export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => void {
   const { view, clock, logger } = options;

@@ -2,14 +2,13 @@
 const OUTAGE_AFTER_MS = 5_000;
 /** An outage record expires when no request has hit it for this long. */
 const OUTAGE_TTL_MS = 10_000;
-/** During an outage, one request per interval tries all nodes, in case the host list is stale. */
+/** How often to ask all nodes for a leaderless Raft group, in case it has moved to other nodes. */
 const WIDE_SEARCH_INTERVAL_MS = 5_000;
 
 /**
  * A circuit breaker for each index group. While a group is known to have no leader, a request tries
- * its hosts once and fails. Waiting requests would take permits from those for other groups, and
- * flood the remaining nodes. No request is held back, so the first one finds a new leader. Times
- * are monotonic. Pure.
+ * its hosts once and fails: retries would flood them and crowd out requests for healthy groups.
+ * Since every request still tries, a new leader is found at once. Times are monotonic. Pure.
  */
 export class GroupOutages {
   readonly #outages = new Map<string, { metMs: number; searchedMs: number }>();

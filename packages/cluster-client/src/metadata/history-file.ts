@@ -16,7 +16,7 @@ interface HistoryFileOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** A file that must exist in the directory for any write. If missing, the mount is gone. */
+  /** Write only while this file exists in the same directory, which shows that it is mounted. */
   readonly requiredName?: string | undefined;
 }
 
@@ -48,15 +48,16 @@ export class HistoryFile {
     }
   }
 
-  /** Reads asynchronously, for a disk that may hang. Rejects when the file is unreadable. */
+  /** Reads the saved log position without blocking. Rejects when the file is unreadable. */
   async load(): Promise<History> {
     const content = await this.#options.files.readFile(this.#path).catch(nullIfMissing);
     return (this.durable = this.#parse(content?.toString() ?? ''));
   }
 
   /**
-   * Saves the log position in the background, at most every 10 s. Saves at once when it has a new
-   * Raft term or new index group commits, or has just reached the log index `markIndex`.
+   * Saves the Raft log position in the background, at most every 10 s, but at once for a new term
+   * or new index group commits. The caller can name a `markIndex` to be saved as soon as it is
+   * reached.
    */
   update(history: History, markIndex = 0): void {
     const isDue =

@@ -1,6 +1,6 @@
 import type { GroupLeader } from '@azimuth/records';
 
-/** A node's list of leaders is ignored when it is older than this. */
+/** Age at which a metadata node's report of who leads each Raft group is ignored. */
 const FRESH_MS = 3_000;
 
 interface LeaderReport {
@@ -15,10 +15,7 @@ export interface LeaderContact {
   readonly sinceMs: number;
 }
 
-/**
- * Finds Raft leaders that other nodes can reach but this process cannot, from the metadata nodes'
- * leader lists. A leaderless group does not count: no other gateway could reach it either.
- */
+/** Finds Raft leaders that the metadata nodes report, but that this process cannot reach. */
 export class LeaderReachability {
   readonly #responses = new Map<string, LeaderReport>();
   /**
@@ -28,9 +25,9 @@ export class LeaderReachability {
   readonly #lastContactMs = new Map<string, number>();
 
   /**
-   * Records a response of `nodeId`, dated conservatively by the time its query was sent.
+   * Records a node's list of Raft leaders, dated conservatively by the time we sent the query.
    *
-   * @param groups null when the node refused: it is alive, and its earlier response stays valid
+   * @param groups null for an error response: the node is alive, and its last list stays valid
    */
   record(nodeId: string, queriedMs: number, groups: readonly GroupLeader[] | null): void {
     this.#lastContactMs.set(
@@ -46,7 +43,7 @@ export class LeaderReachability {
     }
   }
 
-  /** Forgets the nodes that were not queried, such as joining ones: they are not unresponsive. */
+  /** Stops tracking nodes not in `queried`, so that their silence is not taken for a failure. */
   keepOnly(queried: readonly string[]): void {
     for (const nodeId of this.#lastContactMs.keys()) {
       if (!queried.includes(nodeId)) this.#lastContactMs.delete(nodeId);

@@ -8,7 +8,7 @@ import type { LeadersListener, WatchingMetadataClient } from './session-metadata
 
 const POLL_INTERVAL_MS = 500;
 const IDLE_POLL_INTERVAL_MS = 10_000;
-/** Timeout of a leader query. Limits the queries in flight to an unresponsive node to three. */
+/** Timeout for asking a node who the Raft leaders are. */
 const RESPONSE_TIMEOUT_MS = 1_500;
 
 export interface LeaderWatchOptions {
@@ -19,10 +19,7 @@ export interface LeaderWatchOptions {
 
 /** Tells whether this process reaches the leaders of the metadata groups. */
 export interface LeaderWatch {
-  /**
-   * Milliseconds since a leader last responded; the longest over all Raft groups. The leaders are
-   * those that the reachable nodes name. About 0 to 500 while all leaders respond.
-   */
+  /** The longest time that any Raft leader has not answered us. About 0 to 500 ms when healthy. */
   unresponsiveMs(): number;
   /** Call this when an S3 request begins or ends, with the number of those in flight. */
   noteRequests(count: number): void;
@@ -31,8 +28,8 @@ export interface LeaderWatch {
 
 /**
  * Polls the metadata nodes for the Raft leaders until `close`: often while there are requests or a
- * leader is unresponsive, and rarely otherwise. The polls also keep the nodes from quiescing under
- * load, so that they detect failures soon. See decision 33.
+ * leader is unresponsive, and rarely otherwise. Polls during requests also keep the nodes out of
+ * their idle mode, in which they detect failures more slowly. See decision 33.
  */
 export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): LeaderWatch {
   const reachability = new LeaderReachability();
@@ -54,7 +51,7 @@ export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): L
   };
   const poll = (): void => {
     cancelTimer();
-    // We sent no queries while idle, so that time does not count against any leader.
+    // Reset the leaders' unresponsive times, because we did not query them while idle.
     if (isIdle) reachability.keepOnly([]);
     isIdle = false;
     const queriedMs = clock.monotonicMs();

@@ -31,12 +31,11 @@ export class LocalNodes {
   readonly unresponsivePeers = new UnresponsivePeers();
   readonly seen = new SeenHistory();
   readonly watch = new SharedWatch();
-  /** Called when a metadata node detects that it was rolled back, so its server can recover it. */
+  /** Called when a metadata node finds that its data was replaced by an older copy. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */
   onUnreachable: (address: HostPort) => void = () => undefined;
 
-  /** Pairs the local nodes with the identity under which a role calls them. */
   accessFor(role: Role, { clusterId, zone, nodeId }: Omit<PeerIdentity, 'role'>): LocalAccess {
     return { nodes: this, caller: { clusterId, zone, role, nodeId } };
   }

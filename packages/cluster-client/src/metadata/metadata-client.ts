@@ -23,9 +23,8 @@ export interface CallOptions {
   /** Fair-queuing id of the caller, usually its account. Listings are served round-robin by it. */
   readonly sender?: string | undefined;
   /**
-   * Called before the result or the refusal with the index in the group's log at which it holds.
-   * For a command this is its entry, for a query the last entry that the query has seen. Null when
-   * the index is unknown.
+   * Called before the call settles, with the Raft log index of the command, or of the last entry
+   * that the query saw. The index is null if unknown.
    */
   readonly onLogIndex?: ((logIndex: number | null) => void) | undefined;
 }
@@ -72,8 +71,8 @@ export interface MetadataClient {
   heartbeat(heartbeat: NodeHeartbeat, options?: CallOptions): Promise<HeartbeatResult>;
 
   /**
-   * Asks each reachable replica of an index group whether its local state references the blobs. Not
-   * linearizable. Use it to prove that a blob is permanently unreferenced.
+   * Asks each reachable replica of an index group whether its local state references the blobs. One
+   * replica may be stale, so garbage collection needs a majority to say no, and none to say yes.
    */
   witnessBlobs(
     group: string,

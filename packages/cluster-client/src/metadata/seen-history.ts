@@ -10,8 +10,8 @@ export const NO_HISTORY: History = { epochs: [], index: 0 };
 export class SeenHistory {
   current = NO_HISTORY;
   /**
-   * The index of the last root log entry that marks object changes (`MarkHistory`). It is saved to
-   * disk promptly, so that a rollback of the metadata to before these changes is detected.
+   * Index of the last `MarkHistory` entry, a no-op added to the root log after object writes. It is
+   * saved to disk promptly, so that a metadata rollback that loses those writes is detected.
    */
   markIndex = 0;
 
@@ -21,7 +21,7 @@ export class SeenHistory {
   onRecovery: () => void = () => undefined;
   readonly #listeners = new Set<() => void>();
 
-  /** Calls `listener` when `current` or `markIndex` changes. Returns the unsubscriber. */
+  /** Calls `listener` when the tracked Raft log positions change. Returns the unsubscriber. */
   listen(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -37,13 +37,12 @@ export class SeenHistory {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Adopts `history` if it is ahead of `current`, or comes from a later disaster recovery. */
+  /** Adopts a Raft log position if it is ahead of `current`, or from a later disaster recovery. */
   advance(history: History | undefined): void {
     if (history === undefined) return;
     const before = this.current;
     const recoveries = recoveryEpochOf(history) - this.recoveryEpoch;
     if (recoveries < 0 || (recoveries === 0 && history.index <= before.index)) return;
-    // `timeMs` is absent after a disaster recovery, and from an older release that just started.
     const { epochs, index, timeMs = before.timeMs } = history;
     this.current = { epochs: epochs.slice(-1), index, timeMs };
     for (const listener of this.#listeners) listener();

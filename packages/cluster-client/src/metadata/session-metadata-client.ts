@@ -46,11 +46,11 @@ import type { SendWatch, WatchRequest } from './shared-watch';
 const TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
-/** Retry rounds per doubling of the backoff, which keeps it short during an election. */
+/** The backoff doubles only every this many retry rounds, to stay short during an election. */
 const ROUNDS_PER_DOUBLING = 4;
-/** Retry rounds (1 s, longer than an election) among a group's hosts before trying all nodes. */
+/** Retry rounds on a Raft group's hosts before trying all nodes. Together they span an election. */
 const ROUNDS_AMONG_HOSTS = 16;
-/** Most resends with a new timestamp after COMMAND_EXPIRED. Several, as clocks may step again. */
+/** How often a command rejected with COMMAND_EXPIRED is resent with a fresh timestamp. */
 const REISSUES_MAX = 3;
 /** Failures after which another node, or the same node later, may succeed. */
 const NODE_FAILURES = [
@@ -235,7 +235,7 @@ export class SessionMetadataClient implements MetadataClient {
     await this.#query(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
   }
 
-  /** Requests a metadata node change. @throws StoreError INVALID_ARGUMENT if it costs a quorum */
+  /** Changes the metadata nodes. @throws StoreError INVALID_ARGUMENT if quorum would be lost */
   intend(
     intent: MetadataIntent,
     isDryRun: boolean,
@@ -270,7 +270,7 @@ export class SessionMetadataClient implements MetadataClient {
     return (await this.#queryAll({ kind: 'status' }, options, only)) as MetadataStatus[];
   };
 
-  /** Returns the status of only these nodes, which avoids a full mesh of connections. */
+  /** Returns the status of these metadata nodes, without contacting any others. */
   async statusOf(nodeIds: readonly string[]): Promise<readonly MetadataStatus[]> {
     return (await this.#queryAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
   }
@@ -487,7 +487,7 @@ export class SessionMetadataClient implements MetadataClient {
     return this.#sessions.learn({ nodeId, host, port });
   }
 
-  /** Issues the command again in the cluster's time, because our clock is too far from it (F3). */
+  /** Retries a command rejected for clock skew, stamped with the time given in `error` (F3). */
   #reissue(request: Request, error: StoreError, attempts: Attempts): Verdict {
     const { nowMs } = error.detail;
     if (request.reissue === null || typeof nowMs !== 'number' || attempts.reissues >= REISSUES_MAX)
@@ -499,7 +499,7 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
-  /** The nodes to try: the Raft group's known hosts, and later all, in case its hosts changed. */
+  /** The nodes to try: the Raft group's known hosts or, after repeated failures, all nodes. */
   #candidates(group: string, { rounds }: Attempts): readonly string[] {
     if (rounds < ROUNDS_AMONG_HOSTS) return this.#sessions.hostsOf(group);
     return this.#sessions.byNode().map(([nodeId]) => nodeId);
@@ -535,7 +535,7 @@ function reportLogIndex(
   const { logIndex } = response;
   if (logIndex === undefined || options?.onLogIndex === undefined) return;
   if (!response.ok && response.code === 'WRONG_GROUP') return;
-  // Report no log index if the response may be the cached result of an earlier attempt.
+  // A retried command may have been applied by an earlier attempt, at an unknown log index.
   const isKept = request.reissue !== null && attempts.isUncertain;
   options.onLogIndex(isKept || attempts.isRerouted ? null : logIndex);
 }

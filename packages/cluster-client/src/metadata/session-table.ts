@@ -32,7 +32,7 @@ export class SessionTable {
   #recorded: readonly MetadataNodeEntry[] = [];
   #isClosed = false;
 
-  /** @param open null when the set of sessions is fixed. */
+  /** @param open connects to a newly discovered node; null to use only the given `sessions` */
   constructor(
     sessions: ReadonlyMap<string, MetadataSession>,
     open: ((address: NodeAddress) => MetadataSession) | null,
@@ -71,8 +71,8 @@ export class SessionTable {
   }
 
   /**
-   * Replaces the list of metadata nodes. Omits a joining node, which may not respond yet, unless
-   * its entry lists the Raft groups that it hosts.
+   * Updates the sessions to match `nodes`. Skips joining nodes, which may not respond yet, except
+   * those that are assigned specific index groups.
    */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
     const present = (nodes ?? []).filter(

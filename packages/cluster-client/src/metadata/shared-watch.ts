@@ -13,17 +13,18 @@ interface OpenPoll {
 }
 
 /**
- * Lets the roles of a process share one long poll of the root Raft group. The gateway sends it,
- * because its polls also tell the leader which changes it has applied. Another role reuses the
- * response when its own request would be the same, and otherwise polls for itself.
+ * Lets the services in a process share one long poll for cluster metadata changes. The gateway
+ * sends the poll, because the Raft leader learns from it which changes the gateway has applied.
+ * Other services reuse the response if their request would be the same, or else poll on their own.
  */
 export class SharedWatch {
   #open: OpenPoll | null = null;
 
-  /** Sends the gateway's long poll, and offers its response to the other roles. */
+  /** Sends the gateway's long poll. Other services in this process can reuse the response. */
   async lead(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = { request, sentMs: clock.monotonicMs(), response: send(request) };
-    // Do not share a poll with `waitMs` 0: it means that the gateway is stale and may be cut off.
+    // A gateway polls with `waitMs` 0 when its view is stale. It may then be partitioned from the
+    // leader, so other roles must not wait on that poll.
     if (request.waitMs > 0 && request.withIdentities) this.#open = poll;
     try {
       return await poll.response;
@@ -32,7 +33,7 @@ export class SharedWatch {
     }
   }
 
-  /** Joins the gateway's poll if it matches. Otherwise, or if it fails, polls separately. */
+  /** Shares the gateway's open long poll for the same map version, or else sends its own. */
   async follow(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = this.#open;
     if (poll?.request.since !== request.since || poll.request.waitMs > request.waitMs)
@@ -40,7 +41,8 @@ export class SharedWatch {
     const lateMs = clock.monotonicMs() - poll.sentMs;
     const response = await poll.response.catch(() => null);
     if (response === null) return send({ ...request, waitMs: 0 });
-    // The shared poll began `lateMs` before this request, so deduct that, even below zero.
+    // The caller adds `waitedMs` to its own send time to date the result. The shared poll was sent
+    // `lateMs` earlier, so deduct that. A negative value means that the result predates this call.
     const result = { ...response, waitedMs: (response.waitedMs ?? 0) - lateMs };
     if (request.withIdentities || result.kind === 'unchanged') return result;
     const map = { ...result.map, identities: [], removedIdentities: [] };

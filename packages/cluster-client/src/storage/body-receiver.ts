@@ -17,9 +17,8 @@ export interface ExchangeEnd {
 }
 
 /**
- * Receives a small document or, with `shard`, the bytes of a shard and then their checksum table.
- * It writes these bytes into `shard`, and computes the checksum of each page while that is in the
- * CPU cache. An error response ends with the error that it names.
+ * Receives a storage node's response body. Shard data goes straight into `shard`, and is
+ * checksummed as it arrives. Other bodies, such as listings and errors, are buffered.
  */
 export class BodyReceiver implements ResponseReceiver {
   readonly #end: ExchangeEnd;

@@ -13,11 +13,11 @@ export interface BulkSessionKey {
   readonly key: Uint8Array;
   readonly expiresMs: number;
   readonly generation: string;
-  /** The node's clock when it issued the key. */
+  /** The storage node's time when it issued this request-signing key. */
   readonly issuedMs: number;
 }
 
-/** A key, and the time when we received it by our monotonic clock. */
+/** A key for signing shard requests, with the monotonic time at which we received it. */
 export interface HeldSession extends BulkSessionKey {
   readonly receivedMs: number;
 }
@@ -30,9 +30,9 @@ export function nodeTimeMs({ issuedMs, receivedMs }: HeldSession, monotonicMs: n
 export type SessionIssuer = (node: StorageNodeEntry) => Promise<BulkSessionKey>;
 
 const ISSUE_TIMEOUT_MS = 3_000;
-/** A new key is fetched when the old one expires within this time. */
+/** The key that signs shard requests is renewed this long before it expires. */
 const RENEW_BEFORE_MS = 60_000;
-/** A key that expires within this time is no longer used. */
+/** The key that signs shard requests is no longer used this long before it expires. */
 const USABLE_BEFORE_MS = 10_000;
 /** Lifetime of a signed request. It is short, so that a recorded request soon becomes worthless. */
 const REQUEST_VALID_MS = 60_000;
@@ -67,9 +67,7 @@ export class BulkSessions {
     this.#clock = clock;
   }
 
-  /**
-   * The key for this incarnation of the node. Returned without a promise when we have a valid one.
-   */
+  /** Returns the key that signs requests to `node`, synchronously if a valid one is cached. */
   sessionOf(node: StorageNodeEntry): HeldSession | Promise<HeldSession> {
     let session = this.#nodes.get(node.nodeId);
     if (session?.incarnation !== node.incarnation) {
@@ -86,7 +84,7 @@ export class BulkSessions {
     return current;
   }
 
-  /** Call this when the node refused the key: the next request asks for a new one. */
+  /** Drops a session key that the node has refused, so that the next request fetches a new one. */
   forget(node: StorageNodeEntry): void {
     this.#nodes.delete(node.nodeId);
   }

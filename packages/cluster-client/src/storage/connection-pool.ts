@@ -8,7 +8,7 @@ import type { SocketFactory } from './shard-connection';
 export interface ConnectionPoolOptions {
   readonly open: SocketFactory;
   readonly clock: Clock;
-  /** Maximum number of open connections. Each exchange has its own, so further callers wait. */
+  /** Maximum open connections. Each carries one request at a time, so further requests wait. */
   readonly connectionsMax: number;
 }
 
@@ -22,7 +22,7 @@ const CONNECT_TIMEOUT_MS = 1_000;
 const WAITERS_MAX = 1_024;
 /** How long a caller waits for one of `connectionsMax` connections. */
 const WAIT_TIMEOUT_MS = 5_000;
-/** Most bytes that one connection's socket buffers can hold after they count as sent. */
+/** Assumed maximum of bytes that are written to a socket, but not yet read by the peer. */
 const BUFFERED_BYTES_MAX = 4 * 1024 * 1024;
 /** Lowest write rate assumed for a disk: 40 MB/s, as for a hard disk with many streams. */
 const DISK_BYTES_PER_MS_MIN = 40_000;
@@ -50,7 +50,7 @@ export class ConnectionPool {
     return this.#open.size > 0 ? Number.POSITIVE_INFINITY : this.#usedMs;
   }
 
-  /** True while a connection has an exchange, whose deadline must be watched. */
+  /** True while any connection has a request in flight. */
   get isBusy(): boolean {
     return this.#open.size > this.#idle.length;
   }

@@ -44,7 +44,7 @@ export interface StorageClientOptions extends RpcAccess, NetworkContext {
   readonly local?: LocalAccess | undefined;
   readonly bulkMode: BulkMode;
   readonly logger: Logger;
-  /** A node has failed when it accepts and sends no byte for this long; default 3 s. */
+  /** A request fails when no byte moves in either direction for this long; default 3 s. */
   readonly progressTimeoutMs?: number | undefined;
   /** Timeout for the response to a shard write, which needs an fsync; default 5 s. */
   readonly responseTimeoutMs?: number | undefined;
@@ -54,12 +54,12 @@ export interface StorageClientOptions extends RpcAccess, NetworkContext {
   readonly issueSession?: SessionIssuer | undefined;
 }
 
-/** Default connection limit per disk. Exceeds a gateway's upload limit: each upload holds one. */
+/** Default connection limit per disk. Enough for one connection per concurrent upload. */
 const CONNECTIONS_OF_DISK_MAX = 4_096;
 const SWEEP_INTERVAL_MS = 200;
 const POOL_UNUSED_MAX_MS = 60_000;
 
-/** Placeholder disk id for shard sum requests, which any worker of a node can serve. */
+/** Placeholder disk id for requests that address a storage node rather than one of its disks. */
 const ANY_DISK = '0'.repeat(32);
 
 /** A storage client over HTTP/1.1; see `storage-client.ts` for the wire format. */
@@ -349,7 +349,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       if (pool.unusedSinceMs() < nowMs - POOL_UNUSED_MAX_MS) this.#pools.delete(key);
     }
     if ([...this.#pools.values()].some(({ isBusy }) => isBusy)) this.#scheduleSweep();
-    // When idle, check timeouts only once a second: no new request can time out sooner.
+    // No request is in flight, so checking for timeouts once a second is enough.
     else if (this.#pools.size > 0) this.#scheduleSweep(untilBeatMs(this.#options.clock));
   }
 }

@@ -8,9 +8,8 @@ export function checksumTableBytes(lengthBytes: number): number {
 }
 
 /**
- * The checksum of a page: CRC-32 (ISO-HDLC, as in zlib). `previous` is the checksum of the bytes
- * before these. All other records use CRC-32C, but nearly all bytes are in pages, and here CRC-32
- * costs less than half (docs/decisions/0010).
+ * The checksum of a shard page: zlib's CRC-32, which we compute over twice as fast as CRC-32C
+ * (docs/decisions/0010). `previous` is the checksum of the bytes before these.
  */
 export function pageChecksum(bytes: Uint8Array, previous = 0): number {
   return crc32(bytes, previous);
@@ -45,7 +44,7 @@ export class PageChecksums {
     return this.#table.subarray(0, this.#tableEnd);
   }
 
-  /** The checksum of `table()`. It is sent instead of the table when a shard write is truncated. */
+  /** The checksum of all page checksums. It verifies a shard that is shorter than announced. */
   tableChecksum(): number {
     return pageChecksum(this.table());
   }

@@ -65,7 +65,7 @@ export class ShardConnection {
   #idleLimitMs = 4_000;
   /** Deadline for the peer's next progress, in monotonic time; Infinity if nothing is awaited. */
   deadlineMs = Number.POSITIVE_INFINITY;
-  /** The shard bytes that the current exchange has sent. Its owner sets it. */
+  /** Shard bytes sent by the current request. Updated by the code that sends them. */
   sentBytes = 0;
   /** When the last exchange ended. */
   idleSinceMs = 0;
@@ -147,7 +147,7 @@ export class ShardConnection {
     exchange?.receiver.onFailure(error);
   }
 
-  /** The buffer that the kernel fills next: the receiver's, or scratch space for a head. */
+  /** The buffer for the next socket read: the receiver's for a body, scratch space for headers. */
   #nextBuffer(): Uint8Array {
     const exchange = this.#exchange;
     if (exchange === null || exchange.head === null || exchange.missingBytes === 0) {
@@ -196,7 +196,7 @@ export class ShardConnection {
     }
   }
 
-  /** Parses the head. Returns the bytes after it, or null while the head is incomplete. */
+  /** Parses the HTTP status and headers. Returns the bytes after them, or null if incomplete. */
   #takeHead(exchange: Exchange, bytes: Uint8Array): Uint8Array | null {
     const all =
       this.#headBytes === null

@@ -36,7 +36,7 @@ export interface ShardSumRequest {
   readonly terms: readonly ShardSumTerm[];
 }
 
-/** Largest byte range of a partial sum request. The node buffers that much of each source shard. */
+/** Most bytes per shard that a node buffers and combines in one request, for a peer's rebuild. */
 export const SUM_RANGE_BYTES_MAX = 1024 * 1024;
 const TERMS_MAX = 31;
 const SHARD_INDEX_MAX = 31;

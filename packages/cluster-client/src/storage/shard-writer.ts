@@ -14,7 +14,7 @@ export interface ShardWriterOptions {
    * expire while the upload waits for memory. Asynchronous only while a session key is fetched.
    */
   readonly signHead: () => string | Promise<string>;
-  /** Sends, on another connection, the request that truncates this PUT; see `ShardCut`. */
+  /** Asks the node, on another connection, to end this PUT early and keep the bytes so far. */
   readonly sendCut: (cut: ShardCut, signal: AbortSignal) => Promise<unknown>;
   readonly shardSizeBytes: number;
   readonly nowMs: () => number;
@@ -43,7 +43,7 @@ export class HttpShardWriter implements ShardWriter {
   #isSent = false;
   #isDone = false;
   #failure: StoreError | null = null;
-  /** Rejects the current `write` when the shard fails for another reason. */
+  /** Rejects the pending `write`, so that it does not hang when the upload fails or is aborted. */
   #rejectWrite: ((error: StoreError) => void) | null = null;
   #cutting: AbortController | null = null;
   readonly #cancel = (): void => this.abort();

@@ -56,9 +56,9 @@ export interface ShardAttributes {
  * shard of a shorter blob, and closes the PUT's connection.
  */
 export interface ShardCut {
-  /** The blob's size after truncation, which covers the stripes sent so far. */
+  /** The new size of a blob whose upload ends early: the data in the stripes sent so far. */
   readonly blobSizeBytes: number;
-  /** CRC-32 of the page checksum table of the bytes that were sent. */
+  /** CRC-32 over the list of per-page checksums of the bytes that were sent. */
   readonly tableChecksum: number;
 }
 
@@ -100,8 +100,8 @@ export interface ShardRange {
 
 export interface ReadShardOptions {
   /**
-   * Enables zero-copy reads: a node in this process may return its own buffer instead of filling
-   * `target`. It then calls this, and the caller must call `giveBack` once, even if the read fails.
+   * Lets a storage node in this process lend its own buffer instead of filling `target`. If it
+   * does, `onLent` is called, and the reader must call `giveBack` once, even if the read fails.
    */
   readonly onLent?: ((giveBack: () => void) => void) | undefined;
   readonly target?: Uint8Array | undefined;
@@ -111,9 +111,9 @@ export interface ReadShardOptions {
 /** Reads linear combinations of shards for repair; see `shard-sum.ts`. */
 export interface ShardSumReader {
   /**
-   * Reads a range as `StorageClient.readShard`, but of a sum that `node` computes. Errors: the
-   * same, for any term. The page checksums are computed by the node over the sum, so they do not
-   * prove that the sum is right: the caller must check samples.
+   * Like `StorageClient.readShard`, but reads a linear combination of shards that `node` computes.
+   * Fails if any input shard cannot be read. The checksums cover only the transfer, not the
+   * computation, so the caller must spot-check the result.
    */
   readSum(
     node: StorageNodeEntry,

@@ -7,7 +7,7 @@ const STUBS_MAX = 1_024;
 
 export type StorageStub = RpcClient<typeof storageService>;
 
-/** gRPC stubs of storage nodes. Each accepts only the node that the cluster map names. */
+/** Caches gRPC clients of storage nodes. Each verifies its peer's node id. */
 export class StorageStubs {
   readonly #access: RpcAccess;
   /** By node, address and incarnation. A restarted node therefore gets a new connection. */

@@ -10,9 +10,9 @@ interface Suspicion {
 }
 
 /**
- * Disks that this process recently saw fail. They are tried last. The cluster map does not show
- * partial partitions, so each process keeps its own list. A disk that fails again soon is suspected
- * for twice as long, because behind a partition each attempt delays a client.
+ * Disks that this process recently saw fail, and so tries last. Each process keeps its own list,
+ * because the cluster map does not show partial network partitions. A disk's time on the list
+ * doubles with each repeated failure, up to `SUSPECT_MS_MAX`.
  */
 export class SuspectDisks {
   readonly #clock: Clock;

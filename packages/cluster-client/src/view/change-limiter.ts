@@ -13,21 +13,21 @@ import type { BucketRecord } from '@azimuth/records';
 import type { ClusterView } from './cluster-view';
 
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
-/** Bytes of each change that are exempt from the rate limit. Most bucket records are smaller. */
+/** Bytes of each metadata update that the rate limit ignores. Most bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
-/** Rate limit charge, in bytes, per part when a multipart upload is completed or aborted. */
+/** Completing or aborting an upload counts as this many bytes of metadata writes per part. */
 const BYTES_PER_PART = 512;
 const WAIT_MS_MAX = 5_000;
-/** Longest rate limit wait to complete or abort an upload. A large one costs over 2 s of tokens. */
+/** Longest time that completing or aborting a multipart upload waits for the rate limit. */
 const UPLOAD_END_WAIT_MS_MAX = ADMISSION_TIMEOUT_MS;
-/** Most changes in flight, over all accounts. */
+/** Limit on concurrent requests through {@link ChangeLimiter}, over all accounts. */
 const CHANGES_MAX = 128;
 const CHANGES_OF_ACCOUNT_MAX = 8;
 
 /**
- * Rate-limits the small requests of each account that are expensive for the metadata, because all
- * accounts would wait for them. A change to a bucket or a key stores its whole record and sends it
- * to all nodes. The end of an upload removes all its parts in one entry.
+ * Rate-limits, per account, small requests that cause enough metadata work to delay other accounts.
+ * Changing a bucket or a KMS key rewrites its whole record and sends it to all nodes. Completing or
+ * aborting a multipart upload removes all its part records in one Raft entry.
  */
 export class ChangeLimiter {
   readonly #clock: Clock;
@@ -52,8 +52,8 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a command that rewrites a bucket's record, within the rate limit. It is charged the
-   * record's size at admission, because the record may have grown since the request arrived.
+   * Runs a command that rewrites a bucket's record, within the rate limit. Its cost is the record's
+   * size when it leaves the queue, because the record may grow while it waits.
    *
    * @param addedBytes by how much the command can make the record grow
    * @throws StoreError OVERLOADED
@@ -78,12 +78,12 @@ export class ChangeLimiter {
     command: () => Promise<Result>,
     documentOf: () => unknown,
   ): Promise<Result> {
-    // Charge twice the size: the command carries both the old and the new document.
+    // Count the size twice against the rate limit: a compare-and-set sends the old and new value.
     const costBytes = (): number => 2 * JSON.stringify(documentOf() ?? null).length;
     return this.#run(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
   }
 
-  /** Resolves when an upload may be completed or aborted. @throws StoreError OVERLOADED */
+  /** Waits for the rate limit to complete or abort an upload. @throws StoreError OVERLOADED */
   takeParts(bucket: BucketRecord, partsCount: number): Promise<void> {
     return this.#take(bucket.owner, partsCount * BYTES_PER_PART, UPLOAD_END_WAIT_MS_MAX);
   }

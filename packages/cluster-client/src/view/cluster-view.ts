@@ -3,8 +3,8 @@ import type { ClusterMap } from '@azimuth/placement';
 import type { BucketRecord, IdentityKind, IdentityRecords } from '@azimuth/records';
 
 /**
- * The root state that this process knows from the watch: the cluster map and the buckets. Bodies
- * may be read with a stale view. Writes are refused when `ageMs` is above `WATCH_AGE_MAX_MS`.
+ * This process's cache of the cluster map and buckets, updated by watching the metadata leader.
+ * Object data may be read with a stale view. Writes fail once `ageMs` exceeds `WATCH_AGE_MAX_MS`.
  */
 export interface ClusterView {
   /** The cluster map. @throws StoreError UNAVAILABLE until the first watch response */
@@ -20,7 +20,7 @@ export interface ClusterView {
    * when that is not known: any bucket may have changed then.
    */
   changedBuckets(sinceVersion: number): Iterable<string> | null;
-  /** The cached root group documents, by name. A change replaces the map. See `Documents`. */
+  /** The cached cluster-wide JSON records, by name. After any change, this returns a new Map. */
   documents(): ReadonlyMap<string, string>;
   /** The cached IAM identities. Empty unless the view was created `withIdentities`. */
   identities(): IdentitySnapshot;

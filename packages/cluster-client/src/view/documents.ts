@@ -5,7 +5,7 @@ import type { MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from './cluster-view';
 
 const ATTEMPTS_MAX = 20;
-/** Size limit of a tenant's document: 3/4 of the hard limit, leaving space for system updates. */
+/** Size limit of a JSON record that a tenant writes. The system's own updates may add a third. */
 const ACCOUNT_DOCUMENT_BYTES_MAX = 192 * 1024;
 
 export interface DocumentAccess {
@@ -13,7 +13,7 @@ export interface DocumentAccess {
   readonly view: Pick<ClusterView, 'map' | 'documents'>;
 }
 
-/** The documents of one kind in the root group, for a process without a view of the cluster. */
+/** Uncached access to the JSON records of one type that the root Raft group stores. */
 export class RootDocuments<Value> {
   readonly #metadata: DocumentAccess['metadata'];
   readonly #prefix: string;
@@ -23,7 +23,7 @@ export class RootDocuments<Value> {
     this.#prefix = `${kind}/`;
   }
 
-  /** The name under which the root group keeps a document. */
+  /** Returns a record's key in the metadata store: `KIND/NAME`. */
   fullName(name: string): string {
     return this.#prefix + name;
   }
@@ -36,8 +36,8 @@ export class RootDocuments<Value> {
   /**
    * Updates a document by compare-and-swap; null removes it. Repeats `change` after a conflict.
    *
-   * @param payerOf returns the account whose quota is charged. Without one, the change uses space
-   *   reserved for the system, so it must not be one that tenants can trigger without bound.
+   * @param payerOf returns the account whose quota is charged. Pass it for any update that tenants
+   *   can repeat at will: an uncharged update uses up space reserved for the system.
    * @throws the errors of `change` and of the command `SetDocument`
    */
   async update<Next extends Value | null>(
@@ -76,7 +76,7 @@ export class RootDocuments<Value> {
 /** The documents of one kind in the root group, such as the keys of the keyring. */
 export class Documents<Value> extends RootDocuments<Value> {
   readonly #view: DocumentAccess['view'];
-  /** The view's raw documents from which the cache `#values` was last parsed. */
+  /** The JSON texts from which `#values` was parsed, to detect when that cache is stale. */
   #texts: ReadonlyMap<string, string> = new Map();
   #values: ReadonlyMap<string, Value> = new Map();
 
@@ -85,7 +85,7 @@ export class Documents<Value> extends RootDocuments<Value> {
     this.#view = view;
   }
 
-  /** The documents in the view of this process, in the order of their names. */
+  /** Returns this collection's parsed JSON documents from the local cache, sorted by name. */
   all(): ReadonlyMap<string, Value> {
     const texts = this.#view.documents();
     if (texts === this.#texts) return this.#values;
@@ -105,7 +105,7 @@ export class Documents<Value> extends RootDocuments<Value> {
     return this.#values;
   }
 
-  /** Looks up a document. A cache miss queries the leader, so a new one is found at once. */
+  /** Returns the JSON value stored as `name`, from the cache or else from the metadata leader. */
   async find(name: string): Promise<Value | null> {
     return this.all().get(name) ?? this.read(name);
   }

@@ -5,20 +5,20 @@ import { indexGroupOfKey } from '@azimuth/records';
 
 import type { ClusterView } from './cluster-view';
 
-/** How many times to poll the cluster map for an index group split, which appears in 1 to 2 s. */
+/** Most polls while waiting for the cluster map to show an index group split (usually 1 to 2 s). */
 const SPLIT_WAITS_MAX = 20;
 const SPLIT_WAIT_MS = 250;
 
 /**
- * The names of all index groups. A group that has taken part in a split has its last split in its
- * name, as in `index-0@3`. When it splits again, it rejects that name with WRONG_GROUP. So nobody
- * mistakes the results of a stale list for those of all groups.
+ * The names of all index groups, each tagged with the number of its last split, if any, as in
+ * `index-0@3`. A group rejects an outdated tag with WRONG_GROUP, so a caller with a stale list
+ * cannot silently miss the keys that have moved to a new group.
  */
 export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
   return indexGroupNames(map.settings.indexGroups).map((group) => withLastSplit(group, map));
 }
 
-/** Returns the index group that holds a key, named as in {@link indexGroupsOf}: `index-0@3`. */
+/** Returns the name of the index group that holds a key, in the format of {@link indexGroupsOf}. */
 export function listingGroupOf(
   address: Parameters<typeof indexGroupOfKey>[0],
   map: Pick<ClusterMap, 'settings'>,
@@ -34,12 +34,12 @@ function withLastSplit(group: string, { settings }: Pick<ClusterMap, 'settings'>
   return split === undefined ? group : groupAfterSplit(group, split);
 }
 
-/** Returns an index group's name tagged with its last split, such as `index-0@3`. */
+/** Returns a name like `index-0@3`: `index-0` after the split that led to 3 index groups. */
 export function groupAfterSplit(group: string, split: number): string {
   return `${group}@${split}`;
 }
 
-/** Parses a name such as `index-0@3` into the Raft group name and its last split. */
+/** Parses a name like `index-0@3`: Raft group `index-0` after the split that led to 3 groups. */
 export function parseIndexGroup(name: string): { readonly group: string; readonly split?: number } {
   const at = name.indexOf('@');
   return at < 0 ? { group: name } : { group: name.slice(0, at), split: Number(name.slice(at + 1)) };

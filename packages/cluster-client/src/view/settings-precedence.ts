@@ -9,8 +9,8 @@ export class SettingsPrecedence {
   readonly #firstReported = new Map<string, string>();
 
   /**
-   * True if a node's configured address overrides this reported one, which holds until the cluster
-   * reports a change of address. `isReplayed` marks a possibly stale report, which is no change.
+   * True while the cluster still reports the address that it first reported for this node, so the
+   * configured address wins. With `isReplayed` (possibly stale), this report counts as the first.
    */
   isOlderThanSettings({ nodeId, host, port }: NodeAddress, isReplayed = false): boolean {
     const address = `${host}:${port}`;

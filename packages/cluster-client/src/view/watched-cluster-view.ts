@@ -24,7 +24,7 @@ import { SuspectDisks } from '../storage/suspect-disks';
 import type { ClusterView, IdentitySnapshot } from './cluster-view';
 import { IdentityTable } from './identity-table';
 
-/** Duration of one long poll, and so the maximum age of a connected view. See CUT_OFF_AGE_MS. */
+/** Longest wait of one long poll for cluster map changes. Must stay below `CUT_OFF_AGE_MS`. */
 const WATCH_WAIT_MS = 2_000;
 const WATCH_TIMEOUT_MS = 5_000;
 const BACKOFF = { baseMs: 50, maxMs: 500 };
@@ -57,7 +57,7 @@ export class WatchedClusterView implements ClosableClusterView {
   readonly #changes = new WatchLog();
   #identities = IdentityTable.of(0, []);
   #documents: ReadonlyMap<string, string> = new Map();
-  /** Lower bound on when the leader last confirmed the view: the poll's send time plus its wait. */
+  /** The latest monotonic time at which this view is known to have matched the leader's state. */
   #confirmedMs = -Infinity;
   #isQuiesced = false;
   #isClosed = false;
@@ -150,7 +150,7 @@ export class WatchedClusterView implements ClosableClusterView {
     while (!this.#isClosed) {
       const queriedMs = clock.monotonicMs();
       try {
-        // Long-poll only if our cluster map is fresh. Otherwise ask for an immediate response.
+        // Do not long-poll with a stale view: only a response can confirm that it is still current.
         const waitMs = this.ageMs() < WATCH_WAIT_MS / 4 ? WATCH_WAIT_MS : 0;
         const since = this.#map?.version ?? 0;
         const request = { since, waitMs, withIdentities };
@@ -177,7 +177,7 @@ export class WatchedClusterView implements ClosableClusterView {
     if (result.kind === 'full') {
       this.#map = changedMap({ settings: result.map.settings }, result.map, result.version);
       this.#buckets = new Map(result.map.buckets.map((bucket) => [bucket.name, bucket]));
-      // Invalidate caches keyed by map version: a disaster recovery may reuse version numbers.
+      // Invalidate caches by forcing a higher version: a disaster recovery may reuse map versions.
       this.#changes.restart(Math.max(result.version, (before?.version ?? 0) + 1));
       this.#documents = new Map(result.map.documents);
       const { identityRevision, identities } = result.map;
@@ -186,7 +186,7 @@ export class WatchedClusterView implements ClosableClusterView {
       this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
       this.#changeBuckets(result.map, result.version);
-      // New settings invalidate all per-bucket caches, which may depend on the index groups.
+      // Per-bucket caches may depend on cluster settings, so report all buckets as changed.
       if (result.map.settings !== undefined) this.#changes.restart(result.version);
       this.#identities = this.#identities.changed(result.map);
     }
@@ -202,8 +202,8 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   /**
-   * Forgets the recent disk failures of restarted nodes. When a node returns, the leader closes the
-   * placement groups that bypassed it, so writes that still avoided its disks would have to wait.
+   * Stops avoiding the disks of restarted nodes. Once a node is back, the temporary placement
+   * groups created for its outage are closed, so writes that avoided it would have to wait.
    */
   #clearSuspicions(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
     for (const { nodeId, incarnation } of nodes) {
@@ -215,7 +215,7 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 }
 
-/** Applies a delta to a cluster map. A full map is a delta to one that has only settings. */
+/** Returns `map` with `delta` applied. */
 function changedMap(
   map: Pick<ClusterMap, 'settings'> & Partial<ClusterMap>,
   delta: Omit<ClusterMapDocument, 'settings'> & Partial<ClusterMapDelta>,

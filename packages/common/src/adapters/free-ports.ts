@@ -6,8 +6,8 @@ import { StoreError } from '../store-error';
 import { listenOn } from './system-network';
 
 /**
- * Start of the searched ports. They lie below Linux's ephemeral range, so outgoing connections
- * cannot take them. Blocks do not begin at round numbers, because people choose those.
+ * The lowest port to try. The search stays below Linux's ephemeral range, which outgoing
+ * connections use. It is not a round number, because people choose those for their own servers.
  */
 const PORT_MIN = 10_037;
 const BLOCK_PORTS = 100;
@@ -35,7 +35,7 @@ export async function findFreePorts(count: number, search: PortSearch): Promise<
   throw new StoreError('OVERLOADED', { reason: `cannot find ${count} free ports` });
 }
 
-/** Claims `count` ports in the blocks starting at `first`; null when one of them is taken. */
+/** Reserves `count` ports from `first` upwards; null when one of them is taken. */
 async function claim(first: number, count: number, search: PortSearch): Promise<number[] | null> {
   const guards: Server[] = [];
   const ports: number[] = [];

@@ -1,4 +1,4 @@
-/** Compression (RFC 1952) in the thread pool. The simulator's bundle links a synchronous one. */
+/** Gzip compression (RFC 1952) in the thread pool. */
 import { buffer } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import * as zlib from 'node:zlib';
@@ -18,7 +18,7 @@ export interface GzipWriter {
   finish(): Promise<Buffer>;
 }
 
-/** Opens a writer at the fastest level. */
+/** Opens a gzip writer with the fastest compression level. */
 export function openGzipWriter(): GzipWriter {
   const stream = zlib.createGzip({ level: 1, chunkSize: 256 * 1024 });
   const content = buffer(stream);

@@ -14,7 +14,7 @@ function pooledBytes(sizeBytes: number): Buffer {
   const source = pool.subarray(poolUsedBytes, poolUsedBytes + sizeBytes);
   poolUsedBytes += sizeBytes;
   const bytes = Buffer.from(source);
-  // Erase these bytes in the pool, because the copy may become a key.
+  // The caller may use these random bytes as a secret key, so leave no copy behind.
   source.fill(0);
   return bytes;
 }

@@ -64,10 +64,7 @@ export const systemFiles: FileSystem = {
   fsyncSync: (path) => withDescriptor(path, 'read', fs.fsyncSync),
 };
 
-/**
- * An open file on a raw descriptor, with callbacks. A FileHandle would cost an extra object and
- * promise per call, which is measurable because each run of shard pages needs a call.
- */
+/** An open file on a raw descriptor, which avoids FileHandle's measurable overhead per call. */
 class SystemFile implements OpenFile {
   readonly #descriptor: number;
   /** An O_DIRECT descriptor of the same file, or null. A sync of either descriptor covers both. */
@@ -187,7 +184,7 @@ function allocate(descriptor: number, sizeBytes: number): void {
   let at = fs.fstatSync(descriptor).size;
   if (at > sizeBytes) fs.ftruncateSync(descriptor, sizeBytes);
   if (at >= sizeBytes) return;
-  // The chunk may repeat: file systems look for repetition only within a block.
+  // One random chunk is enough to defeat compression, since file systems compress each block alone.
   const chunk = randomBytes(ALLOCATION_CHUNK_BYTES);
   while (at < sizeBytes) {
     at += fs.writeSync(descriptor, chunk, 0, Math.min(chunk.length, sizeBytes - at), at);

@@ -9,7 +9,7 @@ import { isResourceExhaustion } from '../process/resource-exhaustion';
 import { createLogger } from './pino-logger';
 import { descriptorLimit, usableMachine } from './usable-machine';
 
-/** Free file descriptors needed to reopen a disk, or a small metadata node. */
+/** How many more files the process must be able to open for `hasSpareDescriptors` to be true. */
 const SPARE_DESCRIPTORS = 32;
 /**
  * How often the delay of the event loop is sampled. Each sample wakes the process: at the default

@@ -48,7 +48,7 @@ export interface FileSystem {
   rmdir(path: string): Promise<void>;
   rm(path: string, options?: RmOptions): Promise<void>;
   rmSync(path: string, options?: RmOptions): void;
-  /** Fsyncs a directory. An error with `syscall: 'open'` is not a failed sync: nothing is lost. */
+  /** Fsyncs a directory. After an error with `syscall: 'open'` no fsync ran, so a retry is safe. */
   syncDirectory(path: string): Promise<void>;
   /** Makes the content of a file, or the names in a directory, durable. */
   fsyncSync(path: string): void;
@@ -104,7 +104,6 @@ export interface WriteOptions {
 
 export interface MkdirOptions {
   readonly mode?: number;
-  /** Creates missing parents, and accepts an existing directory. */
   readonly recursive?: boolean;
 }
 

@@ -1,7 +1,6 @@
 /**
- * True when the system refused a write because the volume (`ENOSPC`) or the quota (`EDQUOT`) is
- * full. The refused data was not written, or only in part, and the write may be repeated. This does
- * not hold for a failed fsync. A database may refuse all later writes until it is opened again.
+ * True if the volume (`ENOSPC`) or the quota (`EDQUOT`) is full. A write that failed this way may
+ * be retried, but an fsync may not. A database may refuse all writes until it is reopened.
  */
 export function isOutOfSpace(error: unknown): boolean {
   const { code } = Object(error) as { readonly code?: unknown };

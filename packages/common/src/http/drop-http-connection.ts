@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 
 /**
- * Destroys a connection of Node's HTTP server, and stops its parser. `destroy` alone lets the
- * parser go through the rest of its read, and make a request and a response for each of up to 3,600
- * heads. There is no public API for this. Node sets `onIncoming` anew for the next connection.
+ * Destroys a connection of Node's HTTP server, and stops its parser, which would otherwise still
+ * process thousands of buffered pipelined requests. For lack of a public API, this overwrites a
+ * private parser callback. Node resets it before it reuses the parser.
  */
 export function dropHttpConnection(socket: Socket): void {
   const { parser } = socket as Socket & { parser?: { onIncoming: () => number } | null };

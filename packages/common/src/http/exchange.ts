@@ -27,7 +27,7 @@ export interface HttpLimits {
   readonly isIdleTimeout?: boolean;
   /** Size limit of a buffered response body. Default: 64 MiB. */
   readonly responseBytesMax?: number | undefined;
-  /** True to resolve at the response head, with an empty body. The body is drained briefly. */
+  /** True to resolve as soon as the response headers arrive, and discard the body. */
   readonly ignoresResponseBody?: boolean;
   /** Streams the body of a 2xx response, of any size. A sink error fails the exchange. */
   readonly responseSink?: ByteSink | undefined;
@@ -67,7 +67,7 @@ export class Exchange {
     this.#sinceMs = this.#clock.monotonicMs();
     this.#cancelTimer = this.#clock.schedule(limits.timeoutMs, this.#checkTime);
     onAbort(limits.signal, this.#cancel);
-    // Ignore request errors once the response has begun: it reports its own truncation.
+    // Once the response has begun, a broken connection is reported by the response stream.
     request.on('error', (error) => this.#hasResponseBegun || this.#fail(connectionError(error)));
     request.on('response', (response) => {
       try {

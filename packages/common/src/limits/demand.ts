@@ -7,14 +7,14 @@ const ANNOUNCE_MS = 500;
 const ACTIVE_MS = 3 * ANNOUNCE_MS;
 
 /**
- * Splits each rate limit equally among the worker processes now using it. So it holds for the whole
- * server, yet one connection can use all of it. Keys are never evicted: callers must bound them.
+ * Splits each server-wide rate limit equally among the worker processes now using it, so a lone
+ * worker gets all of it. Per-limit state is never freed: callers must bound the number of limits.
  */
 export class Demand {
   readonly #clock: Clock;
   readonly #index: number;
   readonly #topic: Topic<readonly [key: string, index: number], void>;
-  /** When each worker last announced that it uses a rate, by key and worker index. */
+  /** When each worker last announced that it uses a rate limit, by limit key and worker index. */
   readonly #announcedMs = new Map<string, Map<number, number>>();
 
   constructor(

@@ -13,7 +13,7 @@ export interface FairSemaphoreOptions {
   /** The fraction of the permits not held by others that one account may hold. Default: 1/2. */
   readonly share?: number | ((account: string) => number);
   /**
-   * Maximum queued callers per holder, such as an access key. All holders of one account together
+   * Maximum queued callers per client, such as an access key. All clients of one account together
    * may queue twice as many. Omit it if something else bounds the number of callers.
    */
   readonly waitingMax?: number;
@@ -33,7 +33,7 @@ export interface QueueTimeout {
  */
 export const ADMISSION_TIMEOUT_MS = 50_000;
 
-/** The `QueueTimeout` of a queue that admits client requests within `limit`. */
+/** The timeout for queued client requests. `limit` names the exhausted limit in the error. */
 export function admissionTimeout(limit: string, clock: Clock): QueueTimeout {
   return { limit, clock, timeoutMs: ADMISSION_TIMEOUT_MS };
 }
@@ -48,12 +48,11 @@ interface Waiter {
 
 /** The waiting callers of one account or member (such as an access key), with its subqueues. */
 class Queue {
-  /** The callers that wait at this level rather than in a subqueue, oldest first. */
   readonly waiters = new Set<Waiter>();
   /** The non-empty subqueues by member, least recently served first. */
   readonly members = new Map<string, Queue>();
   size = 0;
-  /** Monotonic time at which a caller with a timeout last got its permits. */
+  /** When a waiter with a timeout was last served (monotonic). Others' timeouts restart from it. */
   advancedMs = -Infinity;
 
   /** Adds a waiter to the subqueue at the given path, or to this queue if the path is empty. */
@@ -84,10 +83,10 @@ class Queue {
  * A counting semaphore with fair queuing among accounts. See docs/operations/shared-limits.md.
  *
  * F1 The next permits go to the waiting account that holds the fewest, and among equals to the
- *    least recently served. The callers of one holder keep their order.
- * F2 An account that holds permits gets more only within its share. So work that never ends leaves
- *    permits for other accounts.
- * F3 Both rules also hold among the members of an account. See {@link ShareTree}.
+ *    least recently served. Callers with the same identity are served in FIFO order.
+ * F2 An account that holds permits gets more only up to a limit set by the `share` option. So work
+ *    that never ends leaves permits for other accounts.
+ * F3 Both rules also hold within an account, such as among its access keys. See {@link ShareTree}.
  */
 export class FairSemaphore {
   readonly #options: FairSemaphoreOptions;
@@ -105,7 +104,7 @@ export class FairSemaphore {
     return this.#waiting.size;
   }
 
-  /** True when a caller of the holder's account waits. */
+  /** True if any caller from the same account as `holder` is waiting for permits. */
   hasWaiting(holder: string): boolean {
     return this.#waiting.members.has(accountOf(holder));
   }
@@ -114,8 +113,8 @@ export class FairSemaphore {
    * Waits for permits, and resolves with a function that releases them. A caller that wants more
    * permits than exist runs alone.
    *
-   * @param holder an account, or a name from `memberOf`; absent for system work, which has no cap
-   * @throws StoreError OVERLOADED when too many callers of the holder wait, or after `timeout`;
+   * @param holder whose fair share is charged, such as an account. The default may use all permits.
+   * @throws StoreError OVERLOADED when `holder` has too many waiting calls, or after `timeout`;
    *   CANCELLED when `signal` aborts first
    */
   async acquire(
@@ -139,10 +138,9 @@ export class FairSemaphore {
   }
 
   /**
-   * Like `acquire`, but throws instead of queueing. The holder's fair share of the permits is
-   * rounded up, because a rejection costs the caller more than a wait.
+   * Like `acquire`, but throws instead of queueing. `holder` is who is charged, e.g. an account.
    *
-   * @throws StoreError OVERLOADED when the permits are not free, or exceed the holder's share
+   * @throws StoreError OVERLOADED when the permits are not free, or exceed the holder's fair share
    */
   acquireOrThrow(holder: string, wanted = 1): () => void {
     this.requireAny();
@@ -245,7 +243,7 @@ export class FairSemaphore {
     }
   }
 
-  /** Returns the next waiter to serve: that of the eligible holder with the fewest permits (F1). */
+  /** Returns the next waiter, from the account that holds fewest permits and may take more (F1). */
   #next({ waiters: [first], members } = this.#waiting): Waiter | null {
     if (first !== undefined) return first;
     let next: Waiter | null = null;
@@ -264,7 +262,7 @@ export class FairSemaphore {
     return this.#held.of(holder) + wanted <= this.#shareOf(holder);
   }
 
-  /** The most permits that a holder may hold. Its first acquisition is exempt from shares (F2). */
+  /** The most permits that `holder` may hold. No limit applies while it holds none (F2). */
   #shareOf(holder: string): number {
     return this.#held.of(holder) === 0 ? Infinity : this.#held.limitOf(holder);
   }

@@ -18,11 +18,10 @@ const OVERHEAD_FACTOR = 3 / 2;
 /**
  * A quota that all accounts share, in any unit. Pure. See docs/operations/shared-limits.md.
  *
- * R1 An account holds at most a quarter.
- * R2 An account holds no more than is still free of the first three quarters. So the shares shrink
- *    as the quota fills, and each greedy account leaves as much as it takes.
- * R3 In spite of R2, an account may hold 1/1024, so that a new account can begin in a full quota.
- * R4 The last eighth is the reserve of the system.
+ * R1 An account may use at most 1/4 of the capacity.
+ * R2 It may also use at most (3/4 of the capacity − total usage), which leaves room for others.
+ * R3 Despite R2, it may use 1/1024, so that a new account can start when usage is high.
+ * R4 The last 1/8 is reserved for the system.
  *
  * @see Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches",
  *   1998, for R2

@@ -19,7 +19,7 @@ export function preAuthLimit(port: 'control' | 'shards', descriptors: number): n
  */
 export class PreAuthConnections {
   readonly #queue: PreAuthQueue;
-  /** Dequeue callbacks, keyed by endpoints: Node does not link a TLS socket to its TCP socket. */
+  /** Callbacks that stop counting a connection, by its local and remote address and port. */
   readonly #releases = new Map<string, () => void>();
 
   constructor(limit: number, clock: Clock) {
@@ -42,7 +42,7 @@ export class PreAuthConnections {
     );
   }
 
-  /** Stops counting an authenticated connection. Also takes the TLS socket that wraps it. */
+  /** Stops tracking a connection once it authenticates. `socket` may be its TCP or TLS socket. */
   release(socket: Socket): void {
     this.#release(endpointsOf(socket));
   }

@@ -5,7 +5,7 @@
 import { Tally } from '../tally';
 
 const SEPARATOR = '\t';
-/** The fraction of its parent's remaining limit that a member, such as an access key, may hold. */
+/** An access key may hold this fraction of what the other keys leave of their account's limit. */
 const MEMBER_SHARE = 15 / 16;
 
 /** Builds the hierarchical fair-share id of `member` (such as an access key) under `parent`. */
@@ -13,13 +13,13 @@ export function memberOf(parent: string, member: string): string {
   return parent + SEPARATOR + member;
 }
 
-/** Returns the account of a hierarchical holder name: its first component. */
+/** Returns the account from a path such as `account<TAB>accessKey`. */
 export function accountOf(holder: string): string {
   const end = holder.indexOf(SEPARATOR);
   return end < 0 ? holder : holder.slice(0, end);
 }
 
-/** Returns all prefixes of a hierarchical holder name, from its account to the full name. */
+/** Expands a path such as `account<TAB>accessKey` into its ancestors and itself, shortest first. */
 export function levelsOf(holder: string): string[] {
   const end = holder.lastIndexOf(SEPARATOR);
   return end < 0 ? [holder] : [...levelsOf(holder.slice(0, end)), holder];
@@ -47,15 +47,15 @@ export class ShareTree {
     return this.#held.of(holder);
   }
 
-  /** Charges `amount` to a holder and all its ancestors. A negative amount releases. */
+  /** Adds `amount`, which may be negative, to the usage of tree node `holder` and its ancestors. */
   add(holder: string, amount: number): void {
     for (const level of levelsOf(holder)) this.#held.add(level, amount);
     this.#total += amount;
   }
 
   /**
-   * The most that a holder may have now. The limit falls while its siblings hold more, so busy
-   * holders converge to equal parts and leave some for a new one.
+   * The current limit of `holder`, a tree node such as an account. It falls as the node's siblings
+   * use more, so busy nodes converge to equal shares and leave some capacity for a newcomer.
    *
    * @see Choudhury and Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches"
    */

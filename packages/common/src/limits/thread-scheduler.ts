@@ -1,11 +1,11 @@
 import type { Clock } from '../clock';
 import { addTo, getOrAdd } from '../collections';
 
-/** An event loop iteration that has run this long starts no further time slice (T1). */
+/** After this long in one event loop iteration, waiting tasks are deferred to the next (T1). */
 const ROUND_MS_MAX = 20;
 /** Most time slices per event loop iteration, which bounds its cost however many callers wait. */
 const SLICES_PER_ROUND_MAX = 256;
-/** A caller that runs this long is then paused for as long (T2). GC pauses are mostly shorter. */
+/** A task that blocks the thread at least this long is then paused for as long as it ran (T2). */
 const LONG_SLICE_MS_MIN = 5;
 /** The longest pause that the scheduler imposes on an account or request for using the CPU. */
 const PAUSE_MS_MAX = 1_000;
@@ -13,7 +13,7 @@ const PAUSE_MS_MAX = 1_000;
 const BACKGROUND_SLICE_MS = 4;
 /** The pause of background work, as a multiple of its CPU time (T4). */
 const BACKGROUND_PAUSE_FACTOR = 2;
-/** Most short steps (up to 2 ms) that an account or request runs per event loop iteration (T5). */
+/** Limit on the steps (up to 2 ms each) of one account or request per event loop iteration (T5). */
 const STEPS_PER_ROUND_MAX = 8;
 
 /** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
@@ -36,39 +36,39 @@ export function schedulerOf(clock: Clock): ThreadScheduler {
 }
 
 /**
- * A cooperative scheduler for work whose cost a tenant chooses: large documents, slow policies,
- * 1,000 rules for 1,000 versions. It keeps the rounds (iterations) of the event loop short, because
- * a write needs a dozen of them, and Raft shares the thread. See docs/decisions/0053-limiters.md.
+ * A cooperative scheduler for work that a tenant can make expensive, such as evaluating policies.
+ * It keeps the rounds (iterations) of the event loop short, because a write needs a dozen of them,
+ * and Raft shares the thread. See docs/decisions/0053-limiters.md.
  *
- * A slice is what a caller runs after `yield`, until it waits for I/O.
+ * A flow is an account or a request. A slice is what it runs after `yield`, until it waits for I/O.
  *
  * T1 No slice begins in a round that is long already.
  * T2 After a long slice, its flow pauses for as long. So it gets half of the thread at most, and
  *    the rounds in between are short.
  * T3 Flows get their slices round-robin, whatever the length of their queues.
  * T4 All background tasks of an account are one flow, which gets a third of the thread at most.
- * T5 A flow runs a fixed number of steps in each round, also in a long one.
+ * T5 In every round, even a long one, a flow may run a fixed number of small tasks (`step`).
  */
 export class ThreadScheduler {
   readonly #clock: Clock;
-  /** The callers that wait for a slice. The flow that ran least recently is first. */
+  /** Callers waiting for CPU time, grouped by `Flow`, with the least recently run group first. */
   readonly #runQueue = new Map<Flow, Set<() => void>>();
-  /** Callers that have used up their work units for this event loop iteration, by flow. */
+  /** Callers that used up their budget in this event loop iteration, and wait for the next. */
   readonly #stepQueue = new Map<Flow, (() => void)[]>();
   readonly #paused = new Set<Flow>();
   /** Each background flow's CPU time since its last pause. Bounded by the number of accounts. */
   readonly #backgroundMs = new Map<Flow, number>();
-  /** The callers in the run queue whose flow is not paused. */
+  /** The number of callers in the run queue that are not being throttled. */
   #runnableCount = 0;
   #scheduledCount = 0;
-  /** This event loop iteration: the start of its first time slice, and each flow's work units. */
+  /** When work began in this event loop iteration, and the steps each account or request ran. */
   #round: { startMs: number | null; readonly steps: Map<Flow, number> } | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Yields the thread, and resolves when the flow's next time slice begins. */
+  /** Yields the thread until the next time slice of `flow`, an account or a request. */
   yield(flow: Flow): Promise<void> {
     return new Promise((resolve) => {
       getOrAdd(this.#runQueue, flow, () => new Set()).add(resolve);
@@ -77,14 +77,14 @@ export class ThreadScheduler {
     });
   }
 
-  /** Like `yield`, for work that is mostly short. Returns undefined when it may run at once. */
+  /** Yields only if `flow` is throttled or this event loop iteration has run too long. */
   maybeYield(flow: Flow): Promise<void> | undefined {
     return this.#paused.has(flow) || this.#isRoundLong() ? this.yield(flow) : undefined;
   }
 
   /**
-   * Admits one small unit of work, such as a body chunk. Each flow may run `STEPS_PER_ROUND_MAX` of
-   * them per scheduling round. Returns a promise to wait for, or undefined to run at once.
+   * Admits one small unit of work, such as a body chunk. Each `flow` (an account or request) gets
+   * `STEPS_PER_ROUND_MAX` per event loop iteration. Returns a promise only if the caller must wait.
    */
   step(flow: Flow): Promise<void> | undefined {
     const { steps } = this.#currentRound();
@@ -122,7 +122,8 @@ export class ThreadScheduler {
     while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
       this.#scheduledCount += 1;
       let [flow, startMs]: [Flow | null, number] = [null, 0];
-      // One immediate resumes a caller, and the next measures it: nothing else runs in between.
+      // These two callbacks run back to back, so the second can time the work that the first
+      // resumes.
       this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];
@@ -134,7 +135,7 @@ export class ThreadScheduler {
     }
   }
 
-  /** Resumes the next waiting caller and returns its account or request; null if none may run. */
+  /** Resumes the next waiting caller, round-robin, and returns its queue's key; null if none. */
   #beginSlice(): Flow | null {
     for (const [flow, queue] of this.#runQueue) {
       const [resume] = queue;
@@ -150,7 +151,7 @@ export class ThreadScheduler {
     return null;
   }
 
-  /** Pauses a background flow that has used up its slice (T4). Returns whether it is paused. */
+  /** Pauses background work that has used up its CPU time (T4). Returns whether it is paused. */
   #pauseIfSpent(flow: Flow): boolean {
     if (this.#paused.has(flow)) return true;
     const spentMs = this.#backgroundMs.get(flow) ?? 0;

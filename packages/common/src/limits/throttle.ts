@@ -2,10 +2,7 @@ import type { Clock } from '../clock';
 
 const PAUSE_MAX_MS = 5_000;
 
-/**
- * Limits background work: after work of x ms, pauses for tranquility · x ms. This leaves a fixed
- * share of disks and network to clients. 0 means no pause.
- */
+/** Slows background work: after each task, sleeps `tranquility` times as long as the task took. */
 export class Throttle {
   readonly #clock: Clock;
   readonly #tranquility: number;

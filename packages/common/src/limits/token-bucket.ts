@@ -7,20 +7,20 @@ const BURST_MS = 1_000;
 const WAITING_MAX = 1_024;
 
 /**
- * A token bucket that can go into debt, so that work of any size can start. Pure: the caller passes
- * the monotonic time.
+ * A token bucket that can go into debt, so that a task of any cost can start. Pure: the caller
+ * passes the monotonic time.
  *
- * B1 The work that starts within any t ms costs at most (t + BURST_MS) · rate, plus one piece that
- *    started on the last token.
- * B2 First come, first served: a piece never starts before an earlier one.
- * B3 At a share of s, a piece delays the pieces behind it by its cost / (s · rate), and no more. So
- *    every waiting piece starts at some time, as long as the share has a lower limit above 0.
+ * B1 The tasks that start within any t ms cost at most (t + BURST_MS) · rate, plus the cost of the
+ *    one task that took the bucket into debt.
+ * B2 First come, first served: a task never starts before an earlier one.
+ * B3 A task that may use a fraction s of the rate delays later tasks by at most cost / (s · rate).
+ *    So every waiting task starts eventually, as long as s has a lower limit above 0.
  *
  * @see ITU-T I.371, the generic cell rate algorithm
  */
 export class TokenBucket {
   readonly #tokensPerSecond: number;
-  /** The time when all tokens taken so far will have been earned. */
+  /** The time at which refilling brings the token balance back up to zero. */
   #earnedMs: number;
 
   constructor(tokensPerSecond: number, nowMs: number) {

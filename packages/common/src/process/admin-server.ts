@@ -8,7 +8,6 @@ import { PreAuthConnections, preAuthLimit } from '../limits/pre-auth-connections
 import type { NetworkContext } from '../network';
 import type { Process } from './process';
 
-/** What a process serves on its admin port. */
 export interface AdminEndpoints {
   readonly registry: Pick<Registry, 'metrics' | 'contentType'>;
   /** False asks the supervisor to restart the process. Default: always true. */
@@ -18,10 +17,7 @@ export interface AdminEndpoints {
    * serve. `/readyz` shows the text to operators.
    */
   whyNotReady(): string | null;
-  /**
-   * Extra conditions by path, for load balancers. Each returns null when it holds, or what it waits
-   * for. The status is then 503.
-   */
+  /** Extra health checks by URL path. Each returns null if healthy, or the reason for a 503. */
   readonly conditions?: Readonly<Record<string, () => string | null>>;
   /** Extra read-only documents by path, as JSON. */
   readonly documents?: Readonly<Record<string, () => unknown>>;
@@ -40,7 +36,7 @@ export async function startAdminServer(
     '/readyz': () => endpoints.whyNotReady(),
     ...endpoints.conditions,
   };
-  // Monitors never authenticate, so they always count against the pre-authentication limit.
+  // Health checks and metrics scrapes count against the limit on unauthenticated connections.
   const connections = new PreAuthConnections(
     preAuthLimit('control', process.descriptorLimit()),
     clock,
@@ -51,7 +47,7 @@ export async function startAdminServer(
     const document = lookUp(endpoints.documents, path);
     const condition = lookUp(conditions, path);
     if (response.socket === null) {
-      // Drop pipelining clients: no monitor pipelines, and one read could hold 2,000 scrapes.
+      // Refuse HTTP pipelining, with which one socket read could trigger 2,000 metrics scrapes.
       dropHttpConnection(request.socket);
     } else if (request.method !== 'GET') {
       response.writeHead(405).end();
@@ -73,7 +69,7 @@ export async function startAdminServer(
       response.writeHead(404).end();
     }
   };
-  // Handle a missing Host and an unknown Expect here, or Node's responses bypass our limits.
+  // Route even invalid requests to `serve`: Node's own replies would skip its pipelining check.
   const server = network.createHttpServer({ requireHostHeader: false });
   server.on('request', serve).on('checkExpectation', serve);
   server.on('connection', (socket) => connections.add(socket));

@@ -6,8 +6,8 @@ import type { Logger } from '../logger';
 import type { Process } from './process';
 
 /**
- * After this many consecutive early crashes, the next startup discards the store. Rebuilding a
- * large one takes long, so a few kills in a row must not trigger it.
+ * After this many consecutive crashes soon after startup, the local database is presumed corrupt
+ * and discarded. Rebuilding it is slow, so a few kills in a row must not trigger that.
  */
 export const CRASHES_MAX = 5;
 /** Uptime that resets the crash count. A corrupt LevelDB crashes sooner, usually in compaction. */
@@ -21,14 +21,14 @@ export interface CrashLoopDetectorOptions {
 }
 
 /**
- * Counts consecutive startups that crashed without an error or a stop request. A store that finds
- * corruption may abort the process by an assertion, at every startup. The process cannot catch
- * this, but the next startup can infer it from the count. Only for data that can be rebuilt.
+ * Counts consecutive startups that crashed without an error or a stop request. A corrupt database
+ * may abort the process by an uncatchable assertion at every startup. A high count tells the caller
+ * to discard the database, so use this only for data that can be rebuilt.
  *
- * U1 A startup counts from before it opens anything until it has run for STABLE_MS, or has exited
- *    with an error or on request.
- * U2 Nothing is discarded while another counted process is alive: it may have the store open.
- * U3 After a discard the count restarts at one, so the rebuilt store gets as many attempts.
+ * U1 A startup counts as a crash from before it opens anything until it has run for STABLE_MS, or
+ *    has exited with an error or on request.
+ * U2 Nothing is discarded while another counted process is alive: it may have the database open.
+ * U3 After a discard the count restarts at one, so the rebuilt database gets as many attempts.
  */
 export class CrashLoopDetector {
   readonly #path: string;
@@ -41,9 +41,7 @@ export class CrashLoopDetector {
     this.#options = options;
   }
 
-  /**
-   * Runs `start` and counts its crashes. After a crash loop, `isDue` asks it to reset its store.
-   */
+  /** Runs `start`, passing true if it must discard its stored state because of repeated crashes. */
   async guard<Opened>(start: (isDue: boolean) => Promise<Opened>): Promise<Opened> {
     try {
       const opened = await start(await this.begin());
@@ -55,7 +53,7 @@ export class CrashLoopDetector {
     }
   }
 
-  /** Records this startup on disk. True in a crash loop: the caller must then discard its store. */
+  /** Records this startup. True in a crash loop: discard the database, as it may be the cause. */
   async begin(): Promise<boolean> {
     const earlier = await this.#read();
     const { process } = this.#options;
@@ -64,7 +62,7 @@ export class CrashLoopDetector {
       Number.isSafeInteger(pid) && pid > 0 && pid !== process.pid && process.isRunning(pid);
     const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
     const starts = isDue ? [process.pid] : [...earlier, process.pid];
-    // A full disk must not stop a node. This startup is then not counted.
+    // Only warn: a full disk must not keep the node from starting.
     await this.#write(starts).catch((error: unknown) => this.#warn(error));
     return isDue;
   }

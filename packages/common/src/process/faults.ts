@@ -34,7 +34,7 @@ export interface FaultSource {
 }
 
 /**
- * Follows the file, if any, that tells a process which faults to simulate.
+ * Polls the file, if any, that tells a process which faults to simulate.
  *
  * @throws StoreError INVALID_ARGUMENT when the host is neither loopback nor in a test network. So
  *   no configuration can cause faults in a production cluster.

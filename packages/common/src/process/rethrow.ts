@@ -8,8 +8,8 @@ export function throwUncaught(error: Error): void {
 }
 
 /**
- * Throws from a callback of `clock`, for a bug that has no caller to reject. The role that owns the
- * clock decides: a gateway reports the error, and every other role crashes.
+ * Throws from a deferred callback of `clock`, for a bug that has no caller to receive it. A
+ * gateway's clock catches and reports the error. Any other kind of node crashes.
  */
 export function throwDeferred(clock: Pick<Clock, 'defer'>, error: unknown): void {
   clock.defer(() => {

@@ -2,14 +2,14 @@
 export interface Topic<Message, Response> {
   /** Broadcasts to all other workers. A worker that is down misses the message. */
   tell(message: Message): void;
-  /** Queries all workers, this one included. Responses are in worker order; null if one is down. */
+  /** Queries all workers, this one included. Returns a reply per worker, null for each down one. */
   askAll(message: Message): Promise<readonly (Response | null)[]>;
 }
 
 /** The workers that share the work and the limits of one node. */
 export interface Siblings {
   readonly index: number;
-  /** Subscribes `onMessage` to a topic. Messages and responses must be plain data. */
+  /** Subscribes to a topic. `onMessage` returns the reply to the sender. Use only plain data. */
   topic<Message, Response>(
     name: string,
     onMessage: (message: Message) => Response,

@@ -9,28 +9,28 @@ import { elapsedMsOf } from './backup-plan';
 /** Upper bound on the clock skew between the leaders of two Raft groups. */
 const LEADER_SKEW_MS = MINUTE_MS;
 
-/** Cursor over an index group's garbage queue, to skip entries already retained for backups. */
+/** Cursor in an index group's blob deletion queue, past the blobs that backups still need. */
 export interface KeptGarbage {
-  /** Every garbage entry up to this id is retained for a backup or already deleted. */
+  /** All blobs in the deletion queue up to this entry id are kept for a backup or deleted. */
   afterId: string | null;
-  /** Total shard bytes of the garbage entries up to `afterId` that are retained for backups. */
+  /** Shard bytes that backups still need, of the blobs in the deletion queue up to `afterId`. */
   settledBytes: number;
-  /** Shard bytes of all garbage retained for backups, including the entries after `afterId`. */
+  /** Shard bytes of all deleted blobs that this index group retains for backups. */
   totalBytes: number;
 }
 
 /**
- * Tells deletion jobs which shards a retained backup may need. Times are the metadata leader's.
+ * Tells deletion jobs which shards a metadata backup may need. Times are the metadata leader's.
  *
- * H1 A backup references only blobs created before it and unreferenced after it. So an object that
- *    lives between two backups frees its space as usual.
- * H2 A backup looks for a shard on the disk that held the shard slot at backup time.
- * H3 A timestamp from a wrong clock rules nothing out: a suspect backup date, or a blob that seems
- *    created after it was unreferenced, or was future-dated at backup time.
+ * H1 A backup needs only the blobs that were in use when it was taken. So an object created and
+ *    deleted between two backups frees its space as usual.
+ * H2 A restore looks for each shard on the disk that it was assigned to at backup time.
+ * H3 A timestamp of a backup or blob that seems to come from a wrong clock, such as a creation time
+ *    after the deletion time, is never taken as proof that a shard is unneeded.
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
-  /** Ids of backups that no longer block shard deletion, even if the catalog write failed. */
+  /** Ids of backups that no longer block shard deletion. Kept here in case persisting it fails. */
   #released: ReadonlySet<string> = new Set();
   #times = '';
   #garbage = new Map<string, KeptGarbage>();
@@ -41,7 +41,7 @@ export class BackupHolds {
     this.#catalog = new BackupCatalog(access);
   }
 
-  /** The backups that retain deleted shards, oldest first. */
+  /** The backups that still block garbage collection of the shards they reference, oldest first. */
   get backups(): readonly BackupEntry[] {
     const backups = this.#catalog.current.backups
       .filter(({ id, keepsShards }) => keepsShards && !this.#released.has(id))
@@ -64,7 +64,7 @@ export class BackupHolds {
     return this.backups.length > 0 && this.#hasKept;
   }
 
-  /** Returns a predicate: may a backup reference a blob unreferenced by the given time? (H1) */
+  /** Returns a test: may a backup need a blob that became garbage at the given time? (H1) */
   blobTest(): (blobId: string, unreferencedMs: number) => boolean {
     const { backups } = this;
     return (blobId, unreferencedMs) =>
@@ -74,8 +74,8 @@ export class BackupHolds {
   }
 
   /**
-   * Returns the mutable tally and scan position of an index group's garbage that backups retain. It
-   * is valid until the set of backups changes.
+   * Returns how far an index group's deletion queue was scanned, and how many of its bytes backups
+   * still need. The caller updates the result in place. It resets when the set of backups changes.
    */
   garbageOf(indexGroup: string): KeptGarbage {
     const known = this.backups.length === 0 ? undefined : this.#garbage.get(indexGroup);
@@ -84,7 +84,7 @@ export class BackupHolds {
     return kept;
   }
 
-  /** Resets the garbage cursors of all index groups but `except`, which forces a recount. */
+  /** Forces a recount of the deleted data that backups retain, in all index groups but `except`. */
   forgetGarbage(except: readonly string[] = []): void {
     this.#garbage = new Map([...this.#garbage].filter(([name]) => except.includes(name)));
   }
@@ -97,7 +97,10 @@ export class BackupHolds {
     return nowMs;
   }
 
-  /** True if a backup may need shards on the disks that a placement group has since left (H2). */
+  /**
+   * True if a backup may predate `placedSinceMs`, when a placement group moved to its current
+   * disks. Restoring it would need the shards left on the former disks (H2).
+   */
   keepsStrays(placedSinceMs: number): boolean {
     return this.#note(
       this.backups.some(

@@ -17,7 +17,7 @@ interface Circumstances {
   readonly nowMs: number;
   /** When this curator became the leader. */
   readonly sinceMs: number;
-  /** The fingerprints of the root keys that the cluster needs. */
+  /** Fingerprints of the master encryption keys that the cluster currently needs. */
   readonly rootKeys: readonly string[];
 }
 
@@ -36,7 +36,7 @@ export function isBackupDue(
   // After a root key rotation, back up early: the operator will discard the old key.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const { failure } = catalog;
-  // Back off, so that a full disk does not cause a full backup every few minutes.
+  // Retry a failed backup with exponential backoff, because each attempt is expensive.
   if (failure !== null && nowMs >= failure.timeMs + soonMs * 2 ** (failure.retries ?? 0))
     return true;
   const lacking = failure === null ? zonesWithoutCopy(map, newest) : [];
@@ -48,9 +48,9 @@ export function isBackupDue(
 }
 
 /**
- * Returns the backups that stay in the catalog. The newest on-disk backup always stays, but if
- * scheduled backups are off, it stops retaining deleted shards once it expires. When space is
- * short, backups run every few minutes, so a nearly full catalog is thinned to one per interval.
+ * Returns the metadata backups to keep. The newest one on the cluster's disks always stays. But if
+ * it has expired and scheduled backups are off, it no longer protects its shards from garbage
+ * collection. A nearly full catalog is thinned to one backup per scheduled interval.
  *
  * Age is measured in cluster uptime (`elapsedMs`), so no wall clock step expires a backup.
  */
@@ -65,8 +65,8 @@ export function retainedBackups(
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   const isRetained = (each: BackupEntry): boolean => {
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // Retention counts only cluster uptime. If the backup list is nearly full, its oldest entry
-    // also expires by calendar time.
+    // A backup normally ages only while the cluster runs. If the backup list is nearly full,
+    // downtime counts too for the oldest one.
     const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
     return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
   };
@@ -84,14 +84,14 @@ export function retainedBackups(
   });
 }
 
-/** Returns the backup's creation time on the root Raft group's elapsed-time clock. */
+/** Returns the backup's time in cluster uptime, which wall clock jumps do not affect. */
 export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
   return elapsedMs ?? asOfMs;
 }
 
 /**
- * Marks backups that a backward clock step has left future-dated, and clamps the time of the last
- * failed backup to now. Backups keep their dates, because the step itself may be the error.
+ * After a backward clock step, marks future-dated backups as of unknown age, and clamps the last
+ * failure's time to now. Backups keep their dates, because the clock may have been right before.
  */
 export function markSuspectDates(catalog: Catalog, nowMs: number): Catalog {
   const { failure } = catalog;

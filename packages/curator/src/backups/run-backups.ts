@@ -50,10 +50,10 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   });
   const [error] = errors;
   if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
-  // Fall back to the message, which tells the operator where the failure occurred.
   const reason = String(error?.detail['reason'] ?? error?.message);
   await catalog.change((now) => {
-    // This backup may have reused a chunk that was found corrupt in the meantime.
+    // Keep suspecting corruption if this backup failed, or if another was requested meanwhile:
+    // `backup verify` does that on finding a bad chunk, which this backup may have reused.
     const isSuspect = now.isSuspect && (error !== undefined || now.requested > before.requested);
     const earlier = isSuspect ? now.failure : null;
     const retries = now.failure === null ? 0 : (now.failure.retries ?? 0) + 1;
@@ -65,7 +65,7 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
 }
 
-/** Takes a backup, or re-dates the newest if unchanged. Returns the errors of the failed disks. */
+/** Takes a backup, unless the newest is still current. Returns the errors of the failed disks. */
 async function backUp(context: CuratorContext, before: Catalog): Promise<readonly StoreError[]> {
   const { view, logger, signal } = context;
   const backups = backupContext(context);
@@ -107,12 +107,12 @@ async function isIntactOn(
   }
 }
 
-/** Deletes backups absent from the catalog. A zone with no catalogued backup keeps its newest. */
+/** Deletes backups that the catalog does not list, but leaves each zone at least one backup. */
 async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();
   const listed = new Set(catalog.backups.map(({ id }) => id));
-  // Keep all backups after a restore, because the restored catalog lacks the newer ones.
+  // Delete nothing after a restore: the restored list of backups omits those taken later.
   const keepsAll = isDeletionHeld(view) || newestOnDisks(catalog) === undefined;
   const { clusterId } = view.map().settings;
   const zoneOf = (diskId: string): string | undefined =>

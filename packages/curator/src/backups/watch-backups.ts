@@ -16,7 +16,7 @@ import { isDeletionHeld } from '@azimuth/runtime';
 import type { CuratorContext } from '../curator-context';
 import { elapsedMsOf, markSuspectDates } from './backup-plan';
 
-/** Smallest relative change of `keptBytes` to record. Each catalog write goes to all gateways. */
+/** The size of the data retained for backups is republished only if it changes by this fraction. */
 const NOTABLE_SHARE = 0.05;
 
 /**
@@ -29,8 +29,8 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
-  // Flag future-dated backups, so that garbage collection keeps the shards they may need. This job
-  // does it because an operator cannot pause it.
+  // The age of a future-dated backup is unknown, so flag it: garbage collection then assumes that
+  // it may need any shard. That is done in this job because an operator cannot pause it.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
@@ -50,7 +50,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
-  // At a limit of 0, release even if `keptBytes` is 0: it omits misplaced and orphaned shards.
+  // A limit of 0 forbids keeping any shards for backups, even those that `keptBytes` misses.
   const keepsNothing = isTight || (bytesMax === 0 && holds.hasKept);
   if (keepsNothing || keptBytes > bytesMax) {
     const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);
@@ -70,7 +70,7 @@ function ageMsOf(backup: BackupEntry, context: CuratorContext): number {
 
 async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
   const map = view.map();
-  // A disk that is small or has a large `lowSpaceBytes` can be `full` without `isNearlyFull`.
+  // Check `full` too: a disk can reach its free space floor before it reports `isNearlyFull`.
   for (const { diskId, state } of map.disks.values())
     if (state === 'full' && isDiskReadable(map, diskId)) return true;
   const disks = await findDisks(map, backups.openDisks, signal);

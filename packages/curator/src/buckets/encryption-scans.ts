@@ -32,7 +32,7 @@ interface Conversion {
 }
 
 /**
- * Encryption scans. `encrypt` rewrites plaintext versions with SSE-S3, which changes no access.
+ * Background jobs over a bucket's versions. `encrypt` rewrites plaintext versions with SSE-S3.
  * `rewrap` retires the bucket keys and rewraps each data key with the newest key; it reads no body.
  */
 export const ENCRYPTION_JOBS = {

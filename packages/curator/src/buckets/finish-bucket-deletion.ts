@@ -7,7 +7,7 @@ import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 const GROUPS_AT_A_TIME = 8;
-/** Most aborted bucket deletions cleaned up per account and run. A tenant can have thousands. */
+/** Most buckets, per account and job run, whose writes are unblocked after an aborted deletion. */
 export const LIFTS_MAX = 16;
 
 /**
@@ -15,10 +15,10 @@ export const LIFTS_MAX = 16;
  * every index group, then removes it, or unfences it if it still contains a version. A fenced
  * bucket cannot change, so a gateway that is still working reaches the same result.
  *
- * A process that aborts a deletion may crash before it lifts all bucket fences, which would block
- * writes for ever. So each curator lifts them once more, newest first.
+ * A process that aborts a deletion may crash before it has unfenced the bucket everywhere, which
+ * would block writes for ever. So this also repeats the unfencing once for each aborted deletion.
  *
- * @param lifted by bucket id, the deletion attempt (mark) whose fences this curator has lifted
+ * @param lifted by bucket id, the id of the last aborted deletion that this process has unfenced
  */
 export async function finishBucketDeletions(
   context: CuratorContext,

@@ -15,15 +15,12 @@ import { replicationOf } from '@azimuth/s3-protocol';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/**
- * Most destinations that `azimuth status` lists as rejecting versions dated too far in the future
- * (beyond their replica horizon). `replication status` shows all.
- */
+/** Most warnings in `azimuth status` about destinations that reject future-dated versions. */
 const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Caches each bucket's empty replication backlog until its event logs grow past `ends`. */
+/** Cached empty backlogs, valid while the bucket's event logs still end at the positions `ends`. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
 /** Reads each bucket's replication backlog. Idle buckets are served from a cache. */
@@ -56,8 +53,8 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
     const isSettled = backlog.rules.every(
       ({ pendingVersions, failed }) => pendingVersions + sumOf(Object.values(failed)) === 0,
     );
-    // Cache the backlog only if every index group has an event log for the bucket, because only a
-    // log's growth invalidates the cache.
+    // The cache is invalidated when one of the bucket's event logs grows. So do not cache if an
+    // index group has no such log: its changes would go unnoticed.
     if (isSettled && !ends.includes(undefined)) settled.set(bucket, { ends: ends.join(), backlog });
     found.push({ bucket: name, backlog });
   }
@@ -65,8 +62,8 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
 }
 
 /**
- * Sets the gauges of each replication rule (R-13), because a dead replication worker cannot report
- * its own lag. Also publishes which destinations reject versions as dated too far in the future.
+ * Sets each replication rule's backlog gauges (R-13), here so that they outlive a dead replication
+ * worker. Also publishes which destinations reject versions as dated too far in the future.
  */
 export async function measureReplication(
   context: CuratorContext,

@@ -19,7 +19,8 @@ export async function removeEventLogs(context: CuratorContext): Promise<void> {
   for await (const { bucketId } of listBuckets(context)) bucketIds.add(bucketId);
   for (const { indexGroup, bucketId, consumers } of logs) {
     if (bucketIds.has(bucketId)) continue;
-    // An interrupted removal can leave events but no consumer. Removing a dummy name clears them.
+    // Removing a log's last consumer deletes its events. If that was interrupted, no consumer is
+    // left, so also remove a made-up one to trigger the deletion again.
     for (const name of [...consumers.map((consumer) => consumer.name), 'nobody']) {
       const source = { indexGroups: [indexGroup], bucketId, name };
       await new EventConsumer(metadata, source).remove({ signal });

@@ -32,7 +32,7 @@ const WAITING_EVENTS_MAX = 10_000;
 type ReplicationPurpose = (typeof REPLICATION_SCANS)[number];
 type CopyStates = readonly (readonly [destination: string, state: ReplicationState])[];
 
-/** For each kind of replication scan, selects the destinations to which a version is copied. */
+/** Selects the destinations to replicate a version to, by the purpose of the bucket scan. */
 const CHOICES: Readonly<
   Record<ReplicationPurpose, (bucket: BucketRecord, head: VersionHead) => CopyStates>
 > = {
@@ -75,7 +75,7 @@ async function requestCopies(
   const task = schedulerOf(context.clock).background(bucket.owner, context.signal);
   const choose = (head: VersionHead) => task.run(() => CHOICES[scan.purpose](bucket, head));
   const job = { context, bucket, choose };
-  // If a key's versions continue on the next page, defer the key: its oldest version goes first.
+  // Defer a key that continues on the next page, as its oldest version must be replicated first.
   const byKey = groupBy(page.versions, ({ key }) => key);
   if (!page.isKeyComplete) byKey.delete(page.versions.at(-1)?.key ?? '');
   const sums = await mapLimited([...byKey], KEYS_IN_PARALLEL, ([key, versions]) =>

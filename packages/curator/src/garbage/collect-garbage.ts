@@ -15,13 +15,12 @@ import { PartialDeletions } from './partial-deletions';
 const DELETIONS_IN_PARALLEL = 8;
 
 /**
- * Deletes unreferenced blobs under the deletion rule (R2): a committed outbox entry says that the
- * blob is unreferenced, a grace period has passed in trusted time, and a linearizable read confirms
- * it just before the deletion. An entry is acknowledged only when every shard slot has responded.
- * After a crash in between, the idempotent deletion is repeated. A blob that a retained backup may
- * reference waits for that backup.
+ * Deletes a blob only if (R2) a committed garbage queue entry names it, a grace period has
+ * certainly passed, and a linearizable read just before the deletion finds it unreferenced. A blob
+ * that a backup may reference is kept as long as that backup.
  *
- * During an outage the reachable shards are deleted at once, and the entry waits for the others.
+ * Reachable shards are deleted at once, but the entry stays queued until all the blob's disks have
+ * responded. So the deletion is repeated after a crash or an outage.
  */
 export async function collectGarbage(
   context: CuratorContext,
@@ -29,7 +28,7 @@ export async function collectGarbage(
   ages = new GarbageAges(),
 ): Promise<void> {
   partial.invalidate(context.view.map());
-  // A split renames an index group. Drop the old name's garbage total, or it would count twice.
+  // A split renames an index group. Forget the old name, or its garbage bytes would count twice.
   context.holds.forgetGarbage(indexGroups(context));
   await forEachIndexGroup(context, (indexGroup) =>
     collectGroup(context, indexGroup, partial, ages),
@@ -49,8 +48,8 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // The leader also deletes blobs assigned to other curators. Its cursor advances past their
-    // entries, which would be left behind if one of those curators exited.
+    // The lead curator also deletes blobs assigned to other curators. It does not rescan this part
+    // of the deletion queue, so they would be left behind if their curator exited.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );
@@ -58,7 +57,7 @@ async function collectGroup(
     keptBytes += sumOf([...held].map(({ blob }) => shardBytesOf(blob)));
     kept.totalBytes = Math.max(kept.totalBytes, keptBytes);
     if (isSettled) [kept.afterId, kept.settledBytes] = [due.at(-1)?.id ?? kept.afterId, keptBytes];
-    // Entries are sorted by age, so all that follow one within its grace period are too young.
+    // Entries are listed oldest first, so once one is too recent to delete, so are all the rest.
     if (due.length < entries.length) break;
   }
 }
@@ -67,7 +66,7 @@ function shardBytesOf({ sizeBytes, profile: { k, m } }: BlobRef): number {
   return Math.ceil(sizeBytes / k) * (k + m);
 }
 
-/** Deletes the blobs of due garbage entries. Returns the number of entries acknowledged. */
+/** Deletes the blobs of these deletion queue entries. Returns how many entries left the queue. */
 async function collectPage(
   context: CuratorContext,
   indexGroup: string,
@@ -106,10 +105,7 @@ async function collectPage(
   return gone.length;
 }
 
-/**
- * True if a placement group absent from the map was removed, rather than created after the map was
- * read. A lost blob without any shard can outlive its group.
- */
+/** True if a placement group absent from the map was removed, not created since. Ids only grow. */
 function wasRemoved({ groups }: ClusterMap, pgId: number): boolean {
   return [...groups.keys()].some((other) => other > pgId);
 }

@@ -96,8 +96,8 @@ function hasWaited(
  * Deletes shards of uploads that were never committed. A blob is such an orphan only if:
  * - (a) By the leader's clock, its id is too old to be committed.
  * - (b) A linearizable read finds no reference.
- * - (c) A scan first saw it unreferenced at least one grace period ago. So this task never deletes
- *   garbage that the outbox still keeps for readers.
+ * - (c) A scan first saw it unreferenced at least one grace period ago. A just-deleted object's
+ *   blob is unreferenced too, but must stay that long for reads in progress.
  * - (d) A majority of the metadata replicas finds no reference either, each on its own disk.
  * - (e) No retained backup from before that scan may reference it.
  *
@@ -140,7 +140,10 @@ export async function collectOrphans(
   return deleted;
 }
 
-/** Returns the blobs that no metadata replica references, as confirmed by a majority of them. */
+/**
+ * Returns the blobs that a majority of metadata replicas report as unreferenced, and none as
+ * referenced.
+ */
 export async function withWitnesses(
   context: CuratorContext,
   suspected: readonly ListedBlob[],

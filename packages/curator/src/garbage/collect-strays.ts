@@ -17,18 +17,18 @@ import type { DiskPage } from '../shards/stray-shards';
 import { withWitnesses } from './collect-orphans';
 
 const POLL_INTERVAL_MS = 3_600_000;
-/** Delay before rechecking stray shards that could not be deleted. */
+/** Delay before rechecking misplaced shards that could not be deleted. */
 const REVISIT_MS = 24 * 3_600_000;
 
 interface Visit {
-  /** Fingerprint of the state at the last search for stray shards. A change triggers another. */
+  /** Changes when the node restarts or other inputs of the search change, which repeats it. */
   readonly state: string;
   readonly nextMs: number;
 }
 
 /**
  * Finds stray shards: those on a disk that is not assigned to their placement group. Queries each
- * disk hourly and after its node restarts. A shorter `orphanIntervalMs` shortens all intervals.
+ * disk after its node restarts, and every hour or `orphanIntervalMs`, whichever is shorter.
  */
 export class StraySearch {
   readonly #disks = new Map<DiskId, Visit & { readonly groups: ReadonlyMap<number, Visit> }>();
@@ -80,7 +80,7 @@ export class StraySearch {
 
 /**
  * True if the shards of a placement group absent from the map must not be deleted now. They may be
- * a blob's only copies, so pausing the `orphans` job protects them too.
+ * a blob's only copies, so they are also kept while an operator has paused orphan deletion.
  */
 function areLeftoversHeld(context: CuratorContext, pgId: number): boolean {
   const { view, clock } = context;
@@ -94,15 +94,15 @@ function areStraysHeld(context: CuratorContext, group: GroupSlots): boolean {
 }
 
 /**
- * Deletes stray shards, which a moved shard slot has left on its old disk. Readers use only the
- * slot's current disk. A stray is deleted only in one of two cases:
- * - A linearizable read finds a reference to the blob, and the slot's disk has just verified the
+ * Deletes strays: shards left on their old disk after a move. Readers use only the disk that the
+ * cluster map assigns. A stray is deleted only in one of two cases:
+ * - A linearizable read finds a reference to the blob, and the assigned disk has just verified the
  *   same shard.
  * - Nothing references the blob, a majority of the replicas confirms this, the blob is too old to
- *   be committed, and the slot's disk does not have the shard either.
+ *   be committed, and the assigned disk does not have the shard either.
  *
- * A live shard that the slot's disk lacks is copied there. Disks being removed are skipped. Nothing
- * is deleted while a retained backup may predate the move.
+ * A live shard that the assigned disk lacks is copied there. Disks being removed are skipped.
+ * Nothing is deleted while a retained backup may predate the move.
  */
 export async function collectStrays(
   context: CuratorContext,
@@ -111,7 +111,7 @@ export async function collectStrays(
 ): Promise<void> {
   for await (const all of listGroup(context, group, [diskId])) {
     if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
-    // While strays may not be deleted, handle only those to be copied to their assigned disk.
+    // While deletion is on hold, handle only the shards that must be copied to their proper disk.
     const page = areStraysHeld(context, group)
       ? await missingOnSlotDisks(context, group, all)
       : all;
@@ -120,8 +120,9 @@ export async function collectStrays(
 }
 
 /**
- * Deletes a disk's shards of a placement group that is absent from the cluster map. Only dead blobs
- * are deleted, because the group may be newer than our map, or forgotten by a disaster recovery.
+ * Deletes a disk's shards of a placement group that is absent from the cluster map. The group may
+ * be newer than our map, or forgotten by a disaster recovery, so this deletes only blobs that are
+ * unreferenced and too old to be committed.
  */
 async function collectLeftovers(
   context: CuratorContext,
@@ -142,7 +143,7 @@ async function collectLeftovers(
   }
 }
 
-/** Returns the blobs that are too old to be committed and unreferenced on a replica majority. */
+/** Returns blobs whose commit deadline has passed, if a quorum confirms they are unreferenced. */
 function deadBlobs(
   context: CuratorContext,
   page: readonly ListedBlob[],
@@ -156,7 +157,7 @@ function deadBlobs(
   return withWitnesses(context, old);
 }
 
-/** Returns the page's blobs that have a stray shard which its slot's current disk lacks. */
+/** Of blobs with a shard left on an old disk, returns those where the new disk lacks that shard. */
 async function missingOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
@@ -183,8 +184,8 @@ async function collectPage(
   { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
-  // Check the deletion hold only after misplaced shards were copied back. A metadata restore sets
-  // the hold, but also needs the copying: it may assign shard slots to disks that lack the shards.
+  // Stop if deletions are suspended, but only after the copying above. A metadata restore suspends
+  // them, yet needs that copying: its older cluster map may expect shards on their former disks.
   if (areStraysHeld(context, group)) return;
   const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {
@@ -198,7 +199,7 @@ async function collectPage(
       });
   });
   for (const { blobId, shardIndex } of strays) {
-    // Stop if the placement has changed since the check: this disk may need its shards again.
+    // Stop if the placement group has changed meanwhile: this disk may need its shards again.
     if (!isCurrent(context, group)) return;
     await deleteStray(context, diskId, blobId, shardIndex);
   }

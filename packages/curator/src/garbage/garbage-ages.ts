@@ -4,7 +4,7 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** Maximum `Watermark` records per garbage queue. Dropping one only delays deletions. */
+/** Most (position, time) samples kept per deletion queue. Dropping one only delays deletions. */
 const WATERMARKS_MAX = 32;
 
 /** A time, by our clock and the leader's, when all garbage entries up to `lastId` existed. */
@@ -15,13 +15,13 @@ interface Watermark {
 }
 
 /**
- * Computes the age of garbage entries. A future-dated entry would block its queue until that time,
- * so such entries age by this curator's monotonic clock instead.
+ * Computes how long blobs have been queued for deletion. An entry with a timestamp in the future
+ * would block its queue until then, so it ages by this process's monotonic clock instead.
  */
 export class GarbageAges {
   readonly #watermarks = new Map<string, readonly Watermark[]>();
 
-  /** Returns the prefix of `entries` past the grace period. Corrects a future-dated `createdMs`. */
+  /** Returns the leading `entries` whose grace period before deletion has passed. */
   async due(
     context: CuratorContext,
     group: string,

@@ -2,7 +2,7 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-/** Maximum bitmaps in `PartialDeletions`. They cover 50 million garbage entries in about 30 MiB. */
+/** Size limit of the cache below: enough to track 50 million deleted blobs in about 30 MiB. */
 const BITMAPS_MAX = 200_000;
 
 /**
@@ -11,11 +11,11 @@ const BITMAPS_MAX = 200_000;
  * entry only repeats its deletion.
  */
 export class PartialDeletions {
-  /** The cached garbage entries, as one bitmap per index group and 256 consecutive entry ids. */
+  /** A set of deletion queue entry ids, as one bitmap per queue and 256 consecutive ids. */
   readonly #bitmaps = new Map<string, bigint>();
   readonly #awaited = new Set<DiskId>();
 
-  /** Empties the cache when a disk that an entry waits for has returned, or has left the map. */
+  /** Lets all deletions be retried once a disk that blocked one has returned or was removed. */
   invalidate(map: ClusterMap): void {
     if ([...this.#awaited].every((id) => map.disks.has(id) && !isDiskReadable(map, id))) return;
     this.#bitmaps.clear();
@@ -35,7 +35,7 @@ export class PartialDeletions {
   }
 }
 
-/** Returns the entry's bitmap name and bit. An outbox id ends in a hexadecimal counter. */
+/** Maps a deletion queue entry to a bit in a 256-bit bitmap, by its id's last two hex digits. */
 function positionOf(indexGroup: string, { id }: OutboxEntry) {
   return { name: `${indexGroup}/${id.slice(0, -2)}`, bit: 1n << BigInt(`0x${id.slice(-2)}`) };
 }

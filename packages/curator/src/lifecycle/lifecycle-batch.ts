@@ -79,7 +79,7 @@ export class LifecycleBatch implements LifecycleJob {
   };
 
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
-    // `trustedMs` is cached and may still be yesterday, so advance it to the scan's start time.
+    // Our cached time may predate the scan's start, and would then miss actions that are due today.
     const trustedMs = context.trustedNowMs();
     const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
     const planned = await this.#task.collect(this.#planner.plan(page, nowMs));
@@ -108,7 +108,7 @@ export class LifecycleBatch implements LifecycleJob {
       const action = dueAction(actions, nowMs);
       if (action !== null) due.push([head, action]);
     }
-    // Oldest first: deleting a version first would reset its predecessor's noncurrent age (L-7).
+    // Oldest first: deleting a newer version resets the noncurrent age of the one before it (L-7).
     due.reverse();
     // Transitions use this process's memory, so all index groups share one concurrency limit.
     const movesBytes = due.some(([, { effect }]) => effect.kind === 'transition');
@@ -143,7 +143,7 @@ export class LifecycleBatch implements LifecycleJob {
       stamp: lifecycleStamp(head),
       abandoned: abandonedCopies(this.#bucket, head),
     };
-    // Reread the bucket: its undelete (recovery) window can change without stopping this batch.
+    // Reread the bucket: how long it keeps deleted versions may have changed since the batch began.
     const latest = view.knownBucket(this.#bucket.name) ?? this.#bucket;
     const tracking = trackingOf(latest, 'lifecycle', view.documents());
     const args = { ...version, ...tracking, owner, versioning, effect, condition, dueMs, data };

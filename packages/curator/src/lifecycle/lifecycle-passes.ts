@@ -26,25 +26,25 @@ const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
 /** Retry delay of an incomplete lifecycle pass, as a fraction of how long its work is overdue. */
 const RETRY_SHARE = 0.25;
-/** Most buckets per account whose new lifecycle rules run more often than daily. */
+/** Most buckets per account that get extra lifecycle scans, which let owners try out new rules. */
 const TRIALS_MAX = 32;
 
 /**
- * Schedules each bucket's lifecycle scans. Their progress is stored in the root Raft group.
+ * Schedules passes: scans that apply a bucket's lifecycle rules. The root group stores progress.
  *
- * L1 New rules get a preview before their first action, so that a mass expiry is announced.
+ * L1 New rules first get a preview (a dry run), so that a mass expiry is announced.
  * L2 A pass begins after the preview and after each midnight.
  * L3 New rules get extra passes at doubling intervals, for owners who try them out. Only each
  *    account's newest rules get them, which bounds the cost.
  * L4 A pass that left actions undone is retried with backoff.
- * L5 Curators partition the buckets. A bucket stays due on the others, ready for a takeover.
+ * L5 One curator scans each bucket. The others keep it scheduled, so that they can take over.
  */
 export class LifecyclePasses {
-  /** Cache of each bucket's next due time. Losing it only costs queries. */
+  /** When each bucket's lifecycle rules must run next. Only a cache of the stored progress. */
   readonly #schedule: BucketSchedule;
-  /** By account, the buckets whose lifecycle rules are new, and so run more often than daily. */
+  /** By account, the buckets with new rules. They get extra scans, so that owners can test them. */
   readonly #trials = new Map<string, Trials>();
-  /** Names of the buckets for which this curator may be exporting a lag gauge. */
+  /** Names of the buckets for which this curator may be exporting `lifecycle.lagSeconds`. */
   readonly #measured = new Set<string>();
 
   constructor({ lifecycle }: CuratorMetrics) {
@@ -54,13 +54,13 @@ export class LifecyclePasses {
     });
   }
 
-  /** Returns one job partition for each bucket of this curator that has lifecycle work due. */
+  /** Returns one task for each bucket assigned to this curator that has lifecycle work due. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
-    // Run no pass until a forward clock jump is trusted. Lifecycle actions still use the time
-    // before the jump, so the pass would skip the new day's actions, yet count as that day's pass.
+    // Wait until a forward clock jump is confirmed. Until then, rules are evaluated at the time
+    // before the jump, so the daily scan would miss the new day's actions, yet count as done.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
-    // Partition by 256 id suffixes, because tracking an owner per bucket would be expensive.
+    // Curators divide buckets by the id's last byte: tracking an owner per bucket would be costly.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;
@@ -86,14 +86,14 @@ export class LifecyclePasses {
   }
 }
 
-/** Picks an account's buckets with the newest lifecycle rules, to scan them more often (L3). */
+/** Picks the buckets whose lifecycle rules are newest. Extra scans let owners test them (L3). */
 class Trials {
   #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
 
   /**
-   * Returns when a bucket may start running lifecycle more often than daily; Infinity unless its
-   * rules are among the `TRIALS_MAX` newest. A bucket seen for the first time waits briefly,
-   * because a curator that has just started may yet find buckets with newer rules.
+   * Returns when a bucket may start the extra lifecycle scans that let its owner test new rules;
+   * Infinity unless its rules are among the `TRIALS_MAX` newest. A bucket seen for the first time
+   * waits briefly, because a curator that has just started may yet find buckets with newer rules.
    */
   fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
     const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;
@@ -131,7 +131,7 @@ async function advance(
 }
 
 async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promise<boolean> {
-  // During an import, the source store applies its own rules. What ours expire would be reimported.
+  // Skip a bucket being imported: objects expired here would be copied from the source again.
   if (isImporting(bucket)) return false;
   if (lifecycleOf(bucket) !== null) return true;
   const { metadata, signal } = context;

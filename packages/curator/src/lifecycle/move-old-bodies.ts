@@ -8,9 +8,9 @@ import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
 const MOVES_AT_A_TIME = 32;
-/** After an inline body fails to move to the disks, the delay until the scan starts over. */
+/** Delay before retrying objects whose data failed to move from the metadata to the disks. */
 export const REWIND_AFTER_MS = 3_600_000;
-/** Interval of the expensive full rescan for inline bodies that other curators failed to move. */
+/** Interval of the full rescan for inline object data that failed to move to the storage disks. */
 export const REWIND_ALWAYS_MS = 7 * 24 * 3_600_000;
 
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
@@ -24,13 +24,10 @@ type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** By index group, the time after which the next run rescans inline bodies from the start. */
+  /** By index group, when to restart the scan for inline object data from the beginning. */
   readonly #rewindMs = new Map<string, number>();
 
-  /**
-   * Moves bodies from this curator's index groups, round-robin by page, until all are done. A
-   * failed group waits for the next run.
-   */
+  /** Moves old objects' data from the metadata to the disks. The next run retries any failures. */
   async move(context: CuratorContext): Promise<void> {
     const failed = new Set<string>();
     let round = 0;
@@ -85,7 +82,7 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      // A cluster that still awaits its other zones cannot satisfy the `strict` policy.
+      // Demand full redundancy (`strict`), unless the cluster has only its first zone so far.
       outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,

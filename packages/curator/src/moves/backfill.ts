@@ -19,13 +19,13 @@ import { reportUnlistedBlobs } from './unlisted-blobs';
 const REBUILDS_IN_PARALLEL = 8;
 
 /**
- * Backfills a shard slot onto another disk. Each referenced blob's shard is copied to the target,
- * or rebuilt there if the old disk is unreadable, and then verified. The slot switches disks only
- * after a complete scan has verified every shard (R3). Otherwise the move is retried, and shards
- * already on the target are only verified. Returns the number of shards still missing.
+ * Moves a placement group's shards from one disk to another. Each referenced blob's shard is
+ * copied, or rebuilt if the old disk is unreadable. The group switches disks only after a complete
+ * scan has verified every shard on the target (R3). Returns the number of shards still missing.
  *
- * A placement group with a failed disk does not wait for an unavailable index group. That index
- * group's blobs all count as referenced, and its placement group fence is deferred.
+ * A placement group with a failed disk does not wait for an unavailable index group. All blobs of
+ * that index group count as referenced, and `settleDeferredFences` later finds any that it commits
+ * during the move.
  *
  * @throws StoreError UNAVAILABLE when too few disks are readable to list all of the group's blobs
  */
@@ -57,8 +57,8 @@ export async function backfillGroup(
     });
   }
   if (unverified === 0 && unfenced.size > 0) await deferFence(context, pgId);
-  // Retry if the placement group changed meanwhile. If the backfill had another target for a while,
-  // garbage collection may have deleted the shards copied to this one.
+  // Retry if the placement group changed meanwhile: the backfill may have pointed at another disk
+  // for a while, letting garbage collection delete the shards that we copied to `targetDiskId`.
   if (unverified > 0 || context.view.map().groups.get(pgId) !== group) {
     context.logger.info({ pgId, slot, unverified }, 'cannot finish moving a slot yet; will retry');
     return unverified;
@@ -70,7 +70,7 @@ export async function backfillGroup(
   return 0;
 }
 
-/** Makes a page's shards intact on the backfill target. Returns the number that still are not. */
+/** Backfills a batch of blobs. Returns how many shards are still not intact on the target. */
 async function backfillPage(
   context: CuratorContext,
   group: PlacementGroup,
@@ -106,7 +106,7 @@ async function backfillPage(
       // the copy, and reconstructs the shard if the copy failed.
       const from = present.has(slot) ? (group.slots[slot] ?? null) : null;
       if (from !== null) await copyShard(context, shape, { from, target });
-      // A lost blob has too few shards to rebuild. The copy above is kept in case a disk returns.
+      // A lost blob cannot be rebuilt. Its shard was still copied, in case the others come back.
       if (lost.has(blob.blobId)) return true;
       return (await rebuildShards(context, shape, group, [target])).has(slot);
     } catch (error) {
@@ -122,7 +122,7 @@ async function backfillPage(
   return rebuilt.filter((isProven) => !isProven).length;
 }
 
-/** True for a disk that is unreadable or fenced, so that moving its slots is urgent. */
+/** True for a disk that is unreadable or had a failed fsync, so moving its shards is urgent. */
 export function hasFailed(map: ClusterMap, diskId: DiskId): boolean {
   return !isDiskReadable(map, diskId) || map.disks.get(diskId)?.state === 'fenced';
 }

@@ -15,20 +15,19 @@ import { ALL_BLOBS, readableDisks } from '../shards/group-listing';
 import type { BlobSpan } from '../shards/group-listing';
 import { moveBlobsOut } from './empty-groups';
 
-/** Delay before retrying a placement group in which a blob could not be converted. */
+/** Retry delay for a placement group whose conversion to a new erasure profile is incomplete. */
 const RETRY_MS = 60_000;
 /** Rescan interval of a placement group emptied by a profile change: uploads may commit late. */
 const RECHECK_MS = 3_600_000;
 
 /**
- * Converts blobs to the cluster's current erasure profile by copying them out of superseded
- * placement groups. The map records each finished group, so the next curator can resume.
- * `retireGroups` removes a group when it is empty.
+ * Re-encodes blobs with the current erasure profile, by copying them out of placement groups with
+ * an older one. The cluster map records each finished group, so that the work can resume.
  */
 export class Conversion {
   readonly #unfinished: RetrySchedule;
   readonly #finished: RetrySchedule;
-  /** By `pgId`, the start of the last pass that left the placement group without live blobs. */
+  /** By `pgId`, the start time of the last scan that moved all live blobs out of the group. */
   readonly #clearedMs = new Map<number, number>();
   #obstacle: string | null = null;
 
@@ -37,7 +36,7 @@ export class Conversion {
     this.#finished = new RetrySchedule(clock, RECHECK_MS);
   }
 
-  /** Runs one conversion pass. `retries` delays the blobs that recently failed to move. */
+  /** Re-encodes blobs that use an old erasure profile. `retries` delays those that just failed. */
   async run(context: CuratorContext, retries: RetrySchedule): Promise<void> {
     const { view, metadata, logger, signal } = context;
     const superseded = [...view.map().groups.values()]
@@ -49,7 +48,7 @@ export class Conversion {
       const { pgId, slots, isConverted = false } = group;
       const id = String(pgId);
       const schedule = isConverted ? this.#finished : this.#unfinished;
-      // Stop if no placement group can take the blobs. The operator may also revert the profile.
+      // Stop if no placement group can take the re-encoded blobs.
       if (!hasWritableGroup(mapOfClass(view.map(), undefined), 'erasure')) return;
       if (!schedule.isDue(id) || !isCurrent(context, group) || !ownsGroup(context, group)) continue;
       if (mustWait()) return;
@@ -74,8 +73,8 @@ export class Conversion {
   }
 
   /**
-   * Returns the range of blob creation times to list. In a placement group that is already
-   * re-encoded, only recent blobs can need work, so this skips old shards retained for backups.
+   * Returns the range of blob creation times to list. If a placement group was fully re-encoded, it
+   * covers only blobs that are young enough to have been committed since then.
    */
   #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
     const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;

@@ -1,7 +1,7 @@
 /**
- * A backfill fences off writers with an outdated cluster map, by telling each index group to reject
- * their commits. A rebuild skips leaderless index groups, which may later commit blobs that it
- * missed. This module fences those index groups afterwards, and finds the missing shards.
+ * Moving shards to a new disk (a backfill) fences off writers with an outdated cluster map: each
+ * index group must reject their commits. A leaderless index group may be skipped, and could then
+ * commit blobs that the new disk lacks. This module fences it later, and finds the missing shards.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
@@ -11,17 +11,21 @@ import type { CuratorContext } from '../curator-context';
 import { findMissingShards } from '../repair/find-missing-shards';
 import { fenceLateWriters } from '../shards/fence-group';
 
-/** Pending placement group fences by `pgId`, with the map version at the end of the backfill. */
+/** By `pgId`, the cluster map version at the end of a backfill whose stale writers are unfenced. */
 const DEFERRED_FENCE: DocumentKind<number> = 'deferred-fence';
 
-/** Notes that commits from stale maps must be fenced later. Call before the backfill finishes. */
+/**
+ * Records that some index groups have yet to be told to reject writes that used this placement
+ * group's old disks. Call before the backfill finishes, so that a crash cannot lose this task.
+ */
 export async function deferFence(context: CuratorContext, pgId: number): Promise<void> {
   const { version } = context.view.map();
   await new Documents(context, DEFERRED_FENCE).update(String(pgId), () => version);
 }
 
 /**
- * Runs `fenceLateWriters` for placement groups whose backfill ended while an index group was down.
+ * Blocks writers with a stale cluster map from backfilled placement groups, and then looks for
+ * missing shards. This catches up on backfills that skipped it because an index group was down.
  *
  * @throws StoreError if an index group is still down
  */

@@ -16,9 +16,8 @@ import { reportUnlistedBlobs } from './unlisted-blobs';
 const COPIES_IN_PARALLEL = 8;
 
 /**
- * Evacuates sealed one-zone placement groups, preferring targets in the same zone, then another
- * zone, then multi-zone groups. Such a group's shard slots cannot leave the zone one by one, so the
- * blobs must move. `retireGroups` removes a group when it is empty.
+ * Moves all blobs out of single-zone placement groups that are closed for writes. Prefers target
+ * groups in the same zone, then in another zone, then multi-zone groups.
  */
 export async function emptyGroups(context: CuratorContext, retries: RetrySchedule): Promise<void> {
   for (const group of context.view.map().groups.values()) {
@@ -55,7 +54,7 @@ async function emptyGroup(
   if (group.interim !== undefined) await confirmEmptied(context, group, departure.retries);
 }
 
-/** Copies a placement group's blobs into other groups. Returns how many may remain referenced. */
+/** Moves a placement group's blobs to other groups. Returns nonzero if live blobs may be left. */
 export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,
@@ -64,7 +63,7 @@ export async function moveBlobsOut(
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
   for await (const page of listGroup(context, group, departure.readable, span)) {
-    // Evacuation takes hours, so another curator may have taken the placement group over.
+    // This loop can take hours, so another curator may own the placement group by now.
     if (!ownsGroup(context, group) || departure.mustWait?.() === true) return page.length;
     for (const outcome of await emptyPage(context, group, page, departure))
       addTo(outcomes, outcome);
@@ -78,8 +77,8 @@ export async function moveBlobsOut(
 type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
- * Marks a placement group created while the cluster had one zone as emptied, once it has no live
- * blobs. It then no longer limits fault tolerance, but exists until its garbage is collected.
+ * Marks `group` as emptied once it has no live blobs. It dates from when the cluster had only one
+ * zone, so it limits the cluster's fault tolerance until it has this mark.
  */
 async function confirmEmptied(
   context: CuratorContext,

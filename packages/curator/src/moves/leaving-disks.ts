@@ -9,9 +9,9 @@ import { restoreMisplacedShards, shardKey } from '../shards/stray-shards';
 import type { DiskPage } from '../shards/stray-shards';
 
 /**
- * Confirms that draining disks without shard slots are safe to remove: every referenced shard on
- * them is intact on its correct disk. This also finds and repairs the shards of writes that raced
- * with a backfill. A disk may be removed only after this check.
+ * Confirms that draining disks that no placement group uses any more are safe to remove: every
+ * referenced shard on them is intact on the disk that took over. It also repairs the shards of
+ * writes that raced with that move. A disk may be removed only after this check.
  */
 export async function confirmDrainedDisks(context: CuratorContext): Promise<void> {
   for (const { diskId } of vacatedDisks(context.view.map())) {
@@ -44,10 +44,7 @@ async function isDrained(context: CuratorContext, diskId: DiskId): Promise<boole
   return unverified === 0;
 }
 
-/**
- * Counts the blobs of a page that may still need this disk. Reports shards that are missing on
- * their correct disk.
- */
+/** Counts the listed blobs that may still need this disk. Also restores misplaced shards. */
 async function countUnverified(
   context: CuratorContext,
   group: PlacementGroup,
@@ -57,7 +54,7 @@ async function countUnverified(
   const { leavingAgeMinMs } = context.settings;
   const isYoung = (blobId: string): boolean => {
     const createdMs = createdMsOfBlob(blobId);
-    // A future-dated blob id would otherwise block the disk's removal until that time.
+    // Young blobs delay the disk's removal, so do not count one that is dated far in the future.
     if (createdMs > context.leaderNowMs() + BLOB_SKEW_MS) return false;
     return context.trustedNowMs() - createdMs < leavingAgeMinMs;
   };

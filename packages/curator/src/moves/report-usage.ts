@@ -13,7 +13,7 @@ interface UsageContext {
   readonly signal: AbortSignal;
 }
 
-/** Records disk and shard slot usage in the cluster map, for writers and the rebalancer. */
+/** Records the bytes used per disk and placement group in the cluster map, to guide placement. */
 export async function reportUsage({
   view,
   control,

@@ -12,7 +12,7 @@ const COPIES_IN_PARALLEL = 8;
 /** Pause after a page of blobs of which none could move, to limit load in a long zone outage. */
 const FRUITLESS_PAGE_PAUSE_MS = 200;
 
-/** Moves blobs that were written during an outage into full-width placement groups. */
+/** Moves blobs written with reduced redundancy during an outage into normal placement groups. */
 export async function restripeOutbox(
   context: CuratorContext,
   retries: RetrySchedule,

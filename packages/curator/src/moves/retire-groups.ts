@@ -12,21 +12,20 @@ import { disksOfGroup, readableDisks } from '../shards/group-listing';
 import { reportUnlistedBlobs } from './unlisted-blobs';
 
 /**
- * How often a sealed placement group is rechecked for removal, as a fraction of the time that it
- * must stay sealed. During a profile change, thousands of groups can await removal for weeks.
+ * Interval between attempts to remove a placement group that is closed to writes, as a fraction of
+ * the wait before the first attempt. It limits the load when thousands of groups await removal.
  */
 const RECHECK_SHARE = 1 / 100;
 
 /**
- * Tracks how long each placement group has been continuously sealed. The view creates a new object
- * whenever a group changes, so the timer restarts if an outage reopened the group between two
- * calls. A full reload of the view restarts it too, which only delays the removal.
+ * Tracks how long each placement group has been sealed (closed to writes), to tell when it may be
+ * removed. Any change to the group restarts its timer, as it may have been reopened in between.
  */
 export class SealedGroups {
   /** By `pgId`, when to check the group for removal, on the monotonic clock. */
   readonly #due = new Map<number, { readonly group: PlacementGroup; dueMs: number }>();
 
-  /** Returns the removable placement groups that are sealed long enough and due for a check. */
+  /** Returns the placement groups closed to writes for long enough to try removing them now. */
   due(context: CuratorContext): readonly PlacementGroup[] {
     const nowMs = context.clock.monotonicMs();
     const map = context.view.map();
@@ -37,8 +36,8 @@ export class SealedGroups {
     const { sealedAgeMinMs, leavingAgeMinMs } = context.settings;
     return [...groups.values()].filter((group) => {
       if (group.backfill !== null || !isRemovable(map, group)) return false;
-      // A one-zone placement group need not stay sealed as long: a gateway stops acknowledging
-      // writes to it as soon as it learns that the group is being emptied.
+      // Wait for in-flight writes to commit. A one-zone placement group needs less time: a gateway
+      // stops acknowledging writes to it as soon as it learns that the group is being emptied.
       const ageMinMs = group.zone === undefined ? sealedAgeMinMs : leavingAgeMinMs;
       const entry = getOrAdd(this.#due, group.pgId, () => ({ group, dueMs: nowMs + ageMinMs }));
       if (nowMs <= entry.dueMs) return false;
@@ -49,10 +48,10 @@ export class SealedGroups {
 }
 
 /**
- * Removes empty reduced, superseded and one-zone placement groups. A removed group's blobs could
- * never be read again. So a group is removed only if it has been sealed so long that no commit can
- * reference its blobs, its disks list no shards, and no outbox entry refers to it. A group that
- * changed during these checks is kept.
+ * Removes empty placement groups that are no longer needed. A removed group's blobs could never be
+ * read again. So it must have been closed to writes so long that no upload can still commit, its
+ * disks must list no shards, and no queued background work may refer to it. A group that changed
+ * during these checks is kept.
  */
 export async function retireGroups(context: CuratorContext, sealed: SealedGroups): Promise<void> {
   const empty: PlacementGroup[] = [];
@@ -71,9 +70,9 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
 
 /**
  * True if the placement group has no shards left. Normally all its disks must be readable, since an
- * unreachable one may return with shards. A one-zone group may have no spare disk to backfill to,
- * so up to k of its disks may be permanently gone. That is safe unless it has only one disk: every
- * acknowledged blob has more than k shards, so a readable disk would list it.
+ * unreachable one may return with shards. But a group confined to one zone may have no spare for a
+ * dead disk, so up to k (its data shard count) may be gone for good. That is safe: in a group of
+ * several disks, every acknowledged blob is on more than k of them, so a readable one lists it.
  */
 async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<boolean> {
   const map = context.view.map();
@@ -93,9 +92,9 @@ async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<
 }
 
 /**
- * True if an emptied placement group has a fenced disk, and so may be removed before its garbage
- * shards are deleted. A fenced disk cannot delete, and waiting would keep it in the cluster while
- * backups need those shards. Stray shard collection cleans the other disks, respecting backups.
+ * True if a placement group whose live blobs have all moved may be removed with garbage left on it.
+ * That is allowed if one of its disks is fenced (read-only after an I/O error), since that disk can
+ * never delete its shards. A later job cleans the other disks, once no backup needs their shards.
  */
 function mayLeaveGarbage({ disks }: ClusterMap, { interim, slots }: PlacementGroup): boolean {
   return interim === 'emptied' && slots.some((diskId) => disks.get(diskId)?.state === 'fenced');
@@ -120,7 +119,7 @@ async function mayHaveShards(
   }
 }
 
-/** Reads the outboxes, and returns a predicate: does any entry still need a placement group? */
+/** Returns a predicate: does queued work, such as repair or deletion, need a placement group? */
 async function outboxTest(context: CuratorContext): Promise<(group: PlacementGroup) => boolean> {
   const [withGarbage, withWork] = [new Set<number>(), new Set<number>()];
   for (const indexGroup of indexGroups(context)) {

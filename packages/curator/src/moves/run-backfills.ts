@@ -8,10 +8,7 @@ import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
-/**
- * Maximum concurrent backfills. Those that replace failed disks get half, which is enough to
- * rebuild all shard slots of one disk at once.
- */
+/** Maximum concurrent backfills. Half are for failed disks: enough to rebuild one all at once. */
 export const BACKFILL_CONCURRENCY = 160;
 /** Maximum concurrent non-urgent backfills. Their data passes through the curator's memory. */
 const COPIES_IN_PARALLEL = 8;
@@ -22,7 +19,7 @@ interface Failure extends Pick<StuckMove, 'blobs'> {
   readonly attempts: number;
 }
 
-/** Stuck backfills found by non-leader curators, by `idOf`. The leader reports them. */
+/** The documents in which other curators tell the leader about backfills that keep failing. */
 const STUCK_MOVE: DocumentKind<Failure> = 'stuck-move';
 
 /**

@@ -9,14 +9,12 @@ import { reportMissing } from '../shards/report-missing';
 type BlobIds = readonly string[];
 
 /**
- * Checks against the metadata that a placement group's disk listings omit no blob. Call it before
- * the group or one of its slots releases a disk. A failing disk that rebuilds its index omits
- * unreadable segments, and a disk whose files were deleted does not notice.
- *
- * Omitted blobs become repair work, so that `status` and `loss list` show them.
+ * Queues repairs for blobs that the metadata references but a placement group's disks do not list.
+ * Call it before the group gives up a disk. Listings alone cannot be trusted: a disk silently omits
+ * shards whose files were deleted, or were unreadable when it rebuilt its index.
  *
  * @param notYetSafe selects the referenced blobs that still need the disk; by default all do
- * @returns the number of omitted blobs whose loss has not been accepted
+ * @returns the number of omitted blobs, except those that an operator has accepted as lost
  */
 export async function reportUnlistedBlobs(
   context: CuratorContext,
@@ -41,7 +39,7 @@ export async function reportUnlistedBlobs(
 
 /**
  * True if listing a placement group's disks may miss blobs, so that the metadata must be scanned
- * instead. That is so when the group has a single disk, or all its readable disks are fenced.
+ * instead: the group has a single disk, or all its readable disks have had an I/O error.
  */
 function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
   const readable = readableDisks(map, slots);

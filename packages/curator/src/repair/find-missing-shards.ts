@@ -6,9 +6,8 @@ import { ALL_BLOBS, disksOfGroup, listGroup, readableDisks } from '../shards/gro
 import { reportMissing } from '../shards/report-missing';
 
 /**
- * Compares a placement group's disk listings with the referenced blobs, and queues missing shards
- * for repair. A shard that only arrived late is then found intact. Unreachable disks are skipped,
- * and compared when they return. Unlike verification, this reads no shard data.
+ * Lists a placement group's disks, and queues a repair for each shard that a referenced blob lacks.
+ * Reads no shard data, and skips unreachable disks.
  */
 export async function findMissingShards(
   context: CuratorContext,

@@ -1,12 +1,11 @@
 import type { GroupCheck } from '@azimuth/records';
 
 /**
- * Tracks the index groups that were unavailable at the last scan for repair work. A placement group
- * check that is blocked only by them stays due, but is not retried until that set changes.
+ * The index groups (metadata partitions) that are unavailable, and the placement group checks that
+ * they block. Those checks are not retried until the set of unavailable groups changes.
  */
 export class IndexOutage {
   readonly groups: readonly string[];
-  /** By `pgId/kind`, the revision of each placement group check that waits for an index group. */
   readonly #deferred = new Map<string, number>();
 
   constructor(groups: readonly string[]) {

@@ -21,8 +21,7 @@ const NARROWING = 8;
  * Anti-entropy: finds missing shards by comparing per-disk digests and listing the ranges that
  * differ. Checks a disk's placement groups when it comes back online, and all groups periodically.
  *
- * @param periodic rate-limits the expensive query for due periodic checks, because this job wakes
- *   on every bucket change
+ * @param periodic limits how often to run the costly query for groups whose periodic check is due
  */
 export async function reconcileGroups(
   context: CuratorContext,
@@ -36,7 +35,7 @@ export async function reconcileGroups(
 
 async function reconcileGroup(context: CuratorContext, pass: CheckPass): Promise<void> {
   const { group } = pass;
-  // Skip unreachable disks. A disk's return triggers a new pass.
+  // Skip unreachable disks. When one returns, its placement groups are reconciled again.
   const slots = [...group.slots.entries()].filter(([, diskId]) =>
     isDiskReadable(context.view.map(), diskId),
   );

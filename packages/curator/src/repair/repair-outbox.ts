@@ -17,13 +17,13 @@ const REPAIRS_IN_PARALLEL = 8;
 /** Capacity of the repair queue for one scan. On overflow, the highest-risk entries are kept. */
 const QUEUE_ENTRIES_MAX = 20_000;
 const CHUNK_ENTRIES = 200;
-/** Previously failed repairs retried after each batch of new ones, so that neither starves. */
+/** How many failed repairs are retried after each batch of new ones, so that neither starves. */
 const RETRIES_ENTRIES = 50;
-/** After this time the outboxes are read again, because more urgent entries may have arrived. */
+/** How often the repair queues are reread, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
 /**
- * Minimum repair round duration per outbox entry read: about ten times the read cost. With
- * fixed-length rounds, total reading would be quadratic in the backlog.
+ * Each repair round first reads the whole backlog. It may then repair for at least this long per
+ * entry read, about ten times the cost of the read, so that rereading never dominates.
  */
 const ROUND_MS_PER_ENTRY = 0.2;
 const REST_MS_MIN = 1_000;
@@ -34,9 +34,9 @@ interface QueuedEntry extends OutboxEntry {
 }
 
 /**
- * Rebuilds the shards queued in the repair outboxes of all index groups, most endangered blobs
- * first. An entry is acknowledged only when all its shards are verified on their assigned disks
- * (R3). Shards on unreachable disks wait, and retries get only a limited share of each round.
+ * Rebuilds the shards in all repair queues, most endangered blobs first. A blob leaves its queue
+ * only when all its queued shards are verified on their assigned disks (R3). Shards on unreachable
+ * disks wait, and repairs that failed before are limited so that they cannot starve new ones.
  */
 export async function repairOutbox(
   context: CuratorContext,
@@ -107,7 +107,7 @@ export async function readRepairs(
   return { fresh, failed, entries, responded };
 }
 
-/** Lazily rereads the pending repairs, up to a risk level, that overflowed the in-memory queue. */
+/** Rereads repairs that did not fit in memory, for blobs that survive ≤ `level` node losses. */
 async function* overflow(
   context: CuratorContext,
   indexGroups: readonly string[],
@@ -160,7 +160,7 @@ async function repairChunk(
 
 /**
  * True if a shard to repair has a writable disk now. Also true if its placement group is being
- * evacuated: the blob may have left, and an unacknowledged entry would block the group's removal.
+ * emptied: the repair may be obsolete, and must leave the queue before the group can be removed.
  */
 function canProgress(map: ClusterMap, entry: OutboxEntry): boolean {
   const group = map.groups.get(entry.blob.pgId);

@@ -6,7 +6,7 @@ import { IndexOutage } from './index-outage';
 
 const LEVELS_MAX = 32;
 
-/** The open repair work that a scan of the repair outboxes has found. */
+/** Totals of the pending work found in the repair queues. */
 export class RepairBacklog {
   shards = 0;
   bytes = 0;
@@ -25,15 +25,15 @@ export class RepairBacklog {
 }
 
 /**
- * Repair progress, as the leading curator reports it. A placement group is unverified while it has
- * an open post-outage check or pending repairs.
+ * Repair progress, as the leading curator reports it. A placement group counts as unverified until
+ * the shards that it missed in an outage have been found and repaired.
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
-  /** The backlog of the last outbox scan, even if that scan missed unavailable index groups. */
+  /** What the last scan of the repair queues found, even if some of them were unreachable. */
   #scanned: RepairBacklog | null = null;
   #indexOutage = new IndexOutage([]);
-  /** The backlog that the running outbox scan is filling. */
+  /** What the running scan of the repair queues has found so far. */
   #nextBacklog = new RepairBacklog();
   #unverified: readonly number[] | null = null;
   #verification: Verification | null = null;
@@ -45,7 +45,7 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
-  /** True once pending repairs and unverified placement groups are both known, as reports need. */
+  /** True once the repair backlog and the unverified placement groups have both been read. */
   get isKnown(): boolean {
     return this.#backlog !== null && this.#unverified !== null;
   }
@@ -59,7 +59,7 @@ export class RepairProgress {
     return this.#indexOutage;
   }
 
-  /** True when an available index group may have repair work for the placement group. */
+  /** True if the last scan found repair work for the placement group, or no scan has run yet. */
   awaitsRepair(pgId: number): boolean {
     return this.#scanned?.groups.has(pgId) ?? true;
   }
@@ -68,7 +68,7 @@ export class RepairProgress {
     return this.#verification;
   }
 
-  /** Discards the known state, because another curator may have worked in the meantime. */
+  /** Discards the cached repair backlog, which another curator may have changed meanwhile. */
   forget(): void {
     this.#isRestored = false;
     this.#backlog = null;
@@ -84,8 +84,8 @@ export class RepairProgress {
   }
 
   /**
-   * Clamps the times of the shard verification run after a backward clock step. A finished run gets
-   * start time 0, or it would seem to satisfy verification requests made after it.
+   * Resets future timestamps of the shard verification run after a backward clock step. A request
+   * counts as served by any run that started after it, so a finished run gets start time 0.
    */
   clampVerification(nowMs: number): void {
     const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
@@ -98,13 +98,13 @@ export class RepairProgress {
     this.#unverified = pgIds;
   }
 
-  /** Returns the backlog that a new scan fills, and passes to `setBacklog` at its end. */
+  /** Returns an empty repair backlog, for the caller to fill and then pass to `setBacklog`. */
   beginBacklog(): RepairBacklog {
     this.#nextBacklog = new RepairBacklog();
     return this.#nextBacklog;
   }
 
-  /** Stores a scan's backlog. It is published only if no index group was `unavailable`. */
+  /** Stores a scan's result. `this.backlog` changes only if no index group was `unavailable`. */
   setBacklog(backlog: RepairBacklog, unavailable: readonly string[] = []): void {
     this.#scanned = backlog;
     if (unavailable.length === 0) this.#backlog = backlog;
@@ -123,7 +123,7 @@ export class RepairProgress {
     this.#rebuiltBytes += bytes;
   }
 
-  /** Starts a verification, or resumes the unfinished one unless a newer one was requested. */
+  /** Records the start of a shard verification run, or resumes one begun since `requestedMs`. */
   beginVerification(groups: number, nowMs: number, requestedMs: number): void {
     const last = this.#verification;
     if (last?.finishedMs === null && last.startedMs >= requestedMs) {
@@ -131,8 +131,7 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // Our clock may lag, but a start before `requestedMs` would make the requester ignore the
-      // run.
+      // Our clock may lag, and a verification dated before its request would not count for it.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,
@@ -160,7 +159,7 @@ export class RepairProgress {
     this.#patchVerification({ finishedMs: nowMs });
   }
 
-  /** Builds the repair report. Call it regularly, because it also samples the rebuild rate. */
+  /** Builds curator `holder`'s report. Call it regularly, as it also samples the rebuild rate. */
   report(holder: string, nowMs: number): RepairReport {
     return {
       holder,

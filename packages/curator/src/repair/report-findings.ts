@@ -10,13 +10,13 @@ import { shardKey } from '../shards/stray-shards';
 import type { ShardFinding } from '../storage-control';
 
 const FINDINGS_MAX = 500;
-/** Maximum age of a trusted storage heartbeat. An older one may come from a deposed leader. */
+/** Maximum age of a storage node's heartbeat for its count of corrupt shards to be trusted. */
 const HEARTBEAT_AGE_MS_MAX = 3_000;
 
 /**
- * Queues the corrupt shards that storage nodes have found for repair. A node keeps a finding until
- * the shard is rewritten, so repeats are rate limited. Stray shards and shards of unreferenced
- * blobs are left to garbage collection.
+ * Queues repairs for the corrupt shards that storage nodes have found, except those that garbage
+ * collection will delete. A node lists a shard until it is rewritten, so `reported` limits how
+ * often the same shard is queued.
  */
 export async function reportFindings(
   context: CuratorContext,
@@ -52,7 +52,7 @@ async function disksToContact({ metadata, view, signal }: CuratorContext): Promi
   return [...view.map().disks.keys()].filter((diskId) => !intact.has(diskId));
 }
 
-/** Returns the corrupt shards among a disk's oldest `limit` findings, excluding strays. */
+/** Fetches a disk's oldest `limit` corrupt shards, and returns those still assigned to it. */
 export async function findingsOf(
   { view, control, signal }: CuratorContext,
   diskId: DiskId,
@@ -64,7 +64,7 @@ export async function findingsOf(
   return all.filter((shard) => map.groups.get(shard.pgId)?.slots[shard.shardIndex] === diskId);
 }
 
-/** Queues the findings of referenced blobs for repair. Returns the number of shards queued. */
+/** Queues corrupt shards for repair if their blob is still in use. Returns the number queued. */
 export async function reportReferenced(
   context: CuratorContext,
   findings: readonly ShardFinding[],

@@ -20,17 +20,16 @@ import { findingsOf, reportReferenced } from './report-findings';
 const VERIFY_BYTES_MAX = 64 * 1024 * 1024;
 const VERIFY_SHARDS_MAX = 200;
 const GROUPS_IN_PARALLEL = 4;
-/** Corrupt-shard findings to fetch per disk: as many as a disk stores. */
+/** Corrupt shards to list per disk. Storage nodes remember no more than this for each disk. */
 const FINDINGS_MAX = 10_000;
-/** Maximum skew of a gateway's clock, which dates blob ids. With more, S3 signatures fail. */
+/** Maximum error of the gateway timestamp in a blob id: the clock skew that SigV4 tolerates. */
 const GATEWAY_SKEW_MS = 15 * 60_000;
 
 /**
  * Verifies placement groups after a disk outage, by reading back the shards written since it began.
- * `reconcileGroups` proves that older shards exist, and the scrubbers detect their corruption. A
- * group starts once all its disks are readable and no repair is pending. Bad shards are queued for
- * repair, and verification resumes from there. Blobs of an unavailable index group keep their
- * placement groups unverified.
+ * Older shards are left to `reconcileGroups` and the scrubbers. A group starts once all its disks
+ * are readable and no repair is pending. Bad shards are queued for repair, and read again in the
+ * next run. A group stays unverified while the metadata of any of its blobs is unavailable.
  */
 export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { progress, metadata, signal } = context;
@@ -87,7 +86,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   const span = { ...ALL_BLOBS, fromMs: pass.fromMs };
   const newestMs = (): number => context.leaderNowMs() + GATEWAY_SKEW_MS;
   const untilMs = newestMs();
-  // Skip blobs written during the pass, so that it terminates. Future-dated ids are still covered.
+  // Skip blobs created during this scan, so that it ends, but not those dated in the future.
   const isCovered = (createdMs: number): boolean => createdMs < untilMs || createdMs > newestMs();
   let { fromMs } = span;
   let isIntact = true;
@@ -103,7 +102,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
       .map(({ blob }) => blob);
     const short = await verifyBlobs(context, group, blobs);
     const { shards: shardsMissing } = await reportMissing(context, group.pgId, short, 'verify');
-    // A pass that has skipped blobs will be repeated, so counting now would count blobs twice.
+    // A scan that skipped blobs will be repeated, so leave it out of the progress statistics.
     const count = pass.isPartial ? 0 : blobs.length;
     context.progress.counted({ blobs: count, shards: count * group.slots.length, shardsMissing });
     isIntact &&= shardsMissing === 0 && isUnchanged(context, group);
@@ -161,7 +160,6 @@ async function verdictsOf(
   return context.control.verifyShards(node, diskId, names, context.signal);
 }
 
-/** Splits blobs into batches small enough for one verification call. */
 function* batches(blobs: readonly BlobShape[]): Generator<readonly BlobShape[]> {
   let batch: BlobShape[] = [];
   let bytes = 0;

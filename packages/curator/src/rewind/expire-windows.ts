@@ -5,12 +5,12 @@ import { windowMsOf } from '@azimuth/s3-protocol';
 import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** Expiry commands per bucket and round, so that a large bucket cannot starve the others. */
+/** Purge commands sent for one bucket before the next gets a turn, so that none starves. */
 const COMMANDS_PER_BUCKET = 20;
 
 /**
- * Releases the versions and deleted buckets whose recovery window has ended. A bucket's current
- * window applies, so an operator who notices a mistake can still extend it.
+ * Purges deleted versions and buckets once the period for undeleting them is over. The period is
+ * read from the bucket's current settings, so an operator can extend it after a wrong delete.
  */
 export async function expireWindows(context: CuratorContext): Promise<void> {
   await applyPendingWindows(context);
@@ -71,7 +71,7 @@ async function expireBucket(
   bucketId: string,
 ): Promise<boolean> {
   const { metadata, throttle, signal } = context;
-  // Read the window again: it may have changed while other buckets were processed.
+  // Reread how long this bucket keeps deleted versions, which may have changed during this run.
   const [windowMs] = await metadata.queryRoot(
     'GetRecoveryWindows',
     { bucketIds: [bucketId] },
@@ -86,7 +86,7 @@ async function expireBucket(
       () => metadata.index(group, 'ExpireVersions', { bucketId, windowMs, versions }, { signal }),
       signal,
     );
-    // If nothing expired, the index group's clock is behind ours, so wait for the next run.
+    // The versions are due by our clock, but not yet by the Raft group's. Retry on the next run.
     if (expired.versions === 0) return false;
   }
   return true;

@@ -16,9 +16,9 @@ type Args = IndexCommands['RewindKeys']['args'];
  * Runs a bucket rewind (point-in-time restore) to completion, unthrottled because a user is
  * waiting. Each index group gets one command at a time, so clients are not starved.
  *
- * X1 Each change is a compare-and-set, and is recorded on its key. So the next owner can replan a
- *    page: it rewinds no key twice, and counts each once.
- * X2 A page is counted only when all its changes were applied. After a conflict it is replanned.
+ * X1 Each change is a compare-and-set, and is recorded on its key. So a curator that takes over can
+ *    repeat a page of keys without rewinding or counting a key twice.
+ * X2 Progress is counted only when the whole page is applied. After a conflict it is replanned.
  */
 export async function rewindBucket(
   context: CuratorContext,
@@ -52,7 +52,7 @@ export async function rewindBucket(
   }
 }
 
-/** Applies a page of the rewind plan. Returns the number of keys changed since planning. */
+/** Rolls back a page of keys. Returns how many it skipped because they changed since planning. */
 async function carryOut(
   { metadata, signal }: CuratorContext,
   bucket: BucketRecord,

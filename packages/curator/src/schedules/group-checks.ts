@@ -30,17 +30,17 @@ export class CheckPass {
     return this.#check.kind;
   }
 
-  /** The pass begins with the blobs that were created at this time. */
+  /** This check covers the blobs created from this time on. */
   get fromMs(): number {
     return this.#check.fromMs;
   }
 
-  /** True once a blob was skipped. The pass then stores no progress, and so will be repeated. */
+  /** True once this check has skipped a blob. It then saves no progress, so it will be repeated. */
   get isPartial(): boolean {
     return this.#isPartial;
   }
 
-  /** True if the blob must be skipped because its index group is down. Sets `isPartial`. */
+  /** True if the blob's index group is down. The blob is skipped, and the check is incomplete. */
   readonly skips = (blobId: string): boolean => {
     const isSkipped = this.#outage.groups.includes(indexGroupOfBlob(this.#context, blobId));
     this.#isPartial ||= isSkipped;
@@ -53,12 +53,12 @@ export class CheckPass {
       await this.interrupt(fromMs);
   };
 
-  /** Checkpoints the pass as unfinished, so that it resumes at blobs created at `fromMs`. */
+  /** Saves this check as unfinished, to resume with the blobs created at or after `fromMs`. */
   interrupt(fromMs: number): Promise<void> {
     return this.#save({ ...this.#check, fromMs });
   }
 
-  /** Records the pass as complete. The next one begins at blobs created at `fromMs`. */
+  /** Saves this placement group check as done. Its next run starts at blobs created at `fromMs`. */
   finish(fromMs = 0): Promise<void> {
     return this.#save({ ...this.#check, fromMs, doneMs: Math.floor(this.#context.leaderNowMs()) });
   }
@@ -71,7 +71,7 @@ export class CheckPass {
   }
 }
 
-/** Queries the root Raft group for the placement group checks that are due. */
+/** Lists the placement groups' checks for missing or corrupt shards that are due. */
 export function dueChecks(
   context: CuratorContext,
   kinds: readonly CheckKind[],
@@ -82,7 +82,7 @@ export function dueChecks(
 }
 
 /**
- * Runs each placement group check. A failure does not stop the others, and is thrown at the end. A
+ * Runs consistency checks of placement groups, and throws any failure only after trying all. A
  * check stays due if it needs a newer cluster map than ours, or is requested again while it runs.
  */
 export async function runChecks(

@@ -7,8 +7,8 @@ import type { OutboxEntry } from '@azimuth/records';
 export const LEVEL_UNREADABLE = 1_000;
 
 /**
- * How many node losses the blob survives in the worst case; the lowest is repaired first. Shards
- * that the outbox entry lists count as missing, and so do those on unreadable disks. Pure.
+ * How many node losses the blob survives in the worst case; the lowest is repaired first. The
+ * shards in `shardIndexes` count as missing, and so do those on unreadable disks. Pure.
  */
 export function riskLevel(
   map: ClusterMap,

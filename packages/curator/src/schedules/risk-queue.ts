@@ -17,7 +17,7 @@ export class RiskQueue<Item> {
     this.#ageOf = ageOf;
   }
 
-  /** The most urgent (lowest) level of any item evicted from the full queue; null if none was. */
+  /** The top priority (lowest number) among items evicted from the full queue; null if none was. */
   get droppedLevel(): number | null {
     return this.#droppedLevel;
   }

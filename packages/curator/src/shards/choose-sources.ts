@@ -7,9 +7,9 @@ import { readableNodeOf } from './blob-shards';
 type RebuildSource = Omit<ShardAddress, 'blobId'>;
 
 /**
- * Chooses the k source shards for a rebuild in `zone` that minimise cross-zone streams: local
- * shards first, then the zones with the most shards, because each zone sends one partial sum.
- * Suspect disks come last. Returns fewer than k if there are not enough. Pure.
+ * Chooses k source shards for a rebuild in `zone`, or fewer if there are not enough. Prefers local
+ * shards, then the zones with the most shards: a remote zone combines its shards into one stream,
+ * so fewer zones mean less traffic. Suspect disks come last. Pure.
  */
 export function chooseSources(
   map: ClusterMap,

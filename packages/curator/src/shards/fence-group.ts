@@ -8,9 +8,9 @@ import type { CuratorContext } from '../curator-context';
 const WATCH_SPREAD_MS = 1_000;
 
 /**
- * Blocks commits to a placement group from writers with an outdated cluster map, so that a scan
- * that follows misses no blob. Up-to-date writers need no scan: they report the shard of a slot in
- * backfill as missing, and do not write to a placement group that is being emptied.
+ * Blocks commits to a placement group from writers with an outdated cluster map. Call this before
+ * listing its blobs to move them, or a late commit could be missed. Up-to-date writers are safe:
+ * they avoid a group that is being emptied, and queue a repair for a shard that is being moved.
  *
  * @param options.isPartialAllowed skips the index groups that fail, instead of throwing their error
  * @returns the index groups that were skipped

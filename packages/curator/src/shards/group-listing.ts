@@ -20,13 +20,13 @@ export interface BlobSpan {
 
 export const ALL_BLOBS: BlobSpan = { fromMs: 0, untilMs: BLOB_TIME_END_MS };
 
-/** A placement group's disks by shard index. A group absent from the map has no slots. */
+/** `slots[i]` is the disk of shard i. Empty if the placement group is not in the cluster map. */
 export type GroupSlots = Pick<PlacementGroup, 'pgId' | 'slots'>;
 
 /** A blob of a placement group, and the disks that list its shards. */
 export interface ListedBlob {
   readonly blob: BlobShape;
-  /** Indexes of the correctly located shards: shard i on the disk of shard slot i. */
+  /** Indexes of the shards found in the right place: shard i on the placement group's disk i. */
   readonly present: ReadonlySet<number>;
   /** All shards on the listed disks, including misplaced ones. */
   readonly found: readonly { readonly diskId: DiskId; readonly shardIndex: number }[];
@@ -43,12 +43,12 @@ export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): read
 }
 
 /**
- * True if `slot` may move without overlooking a blob, because the readable disks list every blob
- * that still has k shards. A lost disk has none. But k or more disks that are only unreachable
- * could hold a blob that no other disk lists. The moving slot counts too, as its disk may return.
+ * True if listing the readable disks finds every blob that still has k shards, so that moving
+ * `slot` to another disk overlooks none. That holds while fewer than k of the group's disks,
+ * including that of `slot`, are unreachable. Permanently lost disks do not count.
  *
- * Exception: if the moving slot is the only unreachable one, waiting for other disks cannot help.
- * If its disk returns later, its shards are moved back as strays.
+ * Also true if only the disk of `slot` is unreachable, as waiting for other disks cannot help. If
+ * that disk returns later, its shards are moved to the slot's new disk.
  */
 export function isEveryBlobListed(map: ClusterMap, group: PlacementGroup, slot: number): boolean {
   const out = group.slots.flatMap((diskId, index) =>

@@ -9,11 +9,11 @@ import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**
- * Chooses a placement group to move a blob to, or null. It has the full profile, all its disks are
- * writable, and its kind (erasure or replica) fits the blob size. With `oneZoneFrom`, prefers
- * one-zone groups, first in that zone; they may be of either kind, because one zone's nodes often
- * allow only replicas. A blob from the cluster's single-zone phase takes any fully writable group.
+ * Chooses a fully writable placement group to move a blob to, or null. The group must have the
+ * redundancy configured for the blob's size, unless the blob was written while the cluster had only
+ * one zone.
  *
+ * @param oneZoneFrom prefers one-zone groups (erasure-coded or replicated), first in this zone
  * @param isAvoided true for a disk that must get no shard
  */
 export function targetGroup(
@@ -79,7 +79,7 @@ export async function moveBlob(
       throw new StoreError('UNAVAILABLE', { pgId: group.pgId, reason: 'the group has changed' });
     }
   } catch (error) {
-    // The new blob id was never proposed, so the copy is certainly garbage.
+    // No metadata refers to the new blob yet, so its shards are safe to delete.
     await deleteEverywhere(context, group, blob.blobId).catch(() => false);
     throw error;
   }

@@ -6,10 +6,7 @@ interface Sample {
   readonly bytes: number;
 }
 
-/**
- * The rebuild rate, averaged over the last minute without leading idle time. Operators estimate the
- * end of repair from it, so it must neither jump nor decay slowly after a pause.
- */
+/** The shard rebuild rate, averaged from the first progress within the last minute until now. */
 export class RebuildRate {
   #samples: readonly Sample[] = [];
 

@@ -15,7 +15,7 @@ import {
 import type { BlobShape } from './blob-shards';
 import { chooseSources } from './choose-sources';
 
-/** A shard that must be intact on a disk: the disk of its slot, or the target of a backfill. */
+/** A shard to verify, and if necessary rebuild, on the given disk. */
 export interface RebuildTarget {
   readonly shardIndex: number;
   readonly diskId: string;
@@ -25,7 +25,7 @@ interface Rebuild {
   readonly blob: BlobShape;
   readonly group: PlacementGroup;
   readonly address: ShardAddress;
-  /** The indexes of the shards that cannot serve as sources. This shard is one of them. */
+  /** Indexes of the shards that cannot be read from, including the one being rebuilt. */
   readonly absent: readonly number[];
 }
 
@@ -63,7 +63,6 @@ export async function rebuildShards(
       await rebuildOne(context, { blob, group, address, absent });
     } catch (error) {
       if (context.signal.aborted) throw error;
-      // Continue, because the other shards of the blob are equally urgent.
       failures.push(error);
       continue;
     }
@@ -71,14 +70,14 @@ export async function rebuildShards(
     proven.add(address.shardIndex);
     context.metrics.shardsRebuilt.inc();
     context.metrics.bytesRebuilt.inc(attributesOf(blob).shardSizeBytes);
-    // Estimate the cluster's total by assuming that every curator rebuilds as much.
+    // Estimate the cluster's total: assume that each curator rebuilds as many bytes as this one.
     context.progress.rebuilt(attributesOf(blob).shardSizeBytes * context.share.memberCount());
   }
   if (failures.length > 0) throw failures[0];
   return proven;
 }
 
-/** Rebuilds a shard on the target's storage node, falling back to this curator. */
+/** Has the destination storage node rebuild a shard. If it cannot, this process does the work. */
 async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<void> {
   const { blob, address } = rebuild;
   const bytes = attributesOf(blob).shardSizeBytes * (blob.profile.k + 1);
@@ -132,7 +131,6 @@ async function rebuildAtNode(context: CuratorContext, rebuild: Rebuild): Promise
     for (const { shardIndex, code } of outcome.failedSources) {
       excluded.add(shardIndex);
       const diskId = group.slots[shardIndex];
-      // An overloaded node gives priority to its clients; that is not a disk failure.
       const isBad = !['SHARD_NOT_FOUND', 'SHARD_CORRUPT', 'DISK_UNKNOWN', 'OVERLOADED'].includes(
         code,
       );

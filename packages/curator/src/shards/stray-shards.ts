@@ -23,13 +23,13 @@ export interface DiskPage {
 /** What is known about a page of stray shards: those on a disk that does not own their slot. */
 export interface StrayPage {
   readonly resolved: ReadonlyMap<string, Resolution>;
-  /** By `shardKey`, the result of verifying each shard on the disk that owns its slot. */
+  /** By `shardKey`, the result of verifying each shard on the disk where it belongs. */
   readonly slotVerdicts: ReadonlyMap<string, string>;
 }
 
 /**
- * Looks up the references to a page of blobs. If a listed shard is missing on its assigned disk,
- * copies it there and queues it for repair. Deletes nothing.
+ * Takes shards found on a disk where they do not belong. Each that is missing on its assigned disk
+ * is copied there and queued for repair. Deletes nothing.
  */
 export async function restoreMisplacedShards(
   context: CuratorContext,
@@ -43,7 +43,7 @@ export async function restoreMisplacedShards(
   return { resolved, slotVerdicts };
 }
 
-/** Verifies shards on their assigned disks, by `shardKey`. `unknown` or no entry proves nothing. */
+/** Verifies shards on their assigned disks, if readable. Returns the verdicts by `shardKey`. */
 async function verifyOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
@@ -69,9 +69,9 @@ async function verifyOnSlotDisks(
 }
 
 /**
- * Copies live shards to their assigned disks if they are missing there, as after a write that raced
- * with a backfill. If more than m shards of a blob are misplaced, only this copy makes it readable
- * again. Returns the shards that repair must verify.
+ * Copies referenced shards found on the wrong disk to their assigned disks, if missing or corrupt
+ * there. Repair alone could not rebuild a blob with more misplaced shards than it has parity
+ * shards. Returns the shards that repair must verify.
  */
 async function copyToSlots(
   context: CuratorContext,

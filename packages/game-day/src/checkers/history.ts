@@ -27,7 +27,7 @@ export interface HistoryVerdict {
   readonly keys: number;
   /** The consistency violations found, one sentence each. */
   readonly violations: readonly string[];
-  /** Keys for which neither the log replay nor the linearizability search reached a verdict. */
+  /** Keys whose history could be proven neither linearizable nor in violation. */
   readonly undecidedKeys: readonly string[];
 }
 
@@ -56,7 +56,8 @@ export class Registers<State, Input, Output> {
 
   /**
    * Checks each object twice: by replaying its operations in Raft log order, and by a
-   * linearizability search. Returns the names for which neither reached a verdict.
+   * linearizability search. Returns the names of the objects for which both checks were
+   * inconclusive.
    */
   check(violations: string[]): string[] {
     const undecided: string[] = [];
@@ -81,17 +82,13 @@ export class Registers<State, Input, Output> {
 /** All client requests and responses, by key. */
 export class History {
   readonly objects = new Registers(OBJECT_MODEL);
-  /** The histories of the versioned bucket's keys. */
   readonly versions = new Registers(VERSION_MODEL);
   readonly uploads = new Registers(UPLOAD_MODEL);
   readonly lists: ListObservation[] = [];
   /** Violations that the workload found itself: bytes that do not match their ETag. */
   readonly violations: string[] = [];
 
-  /**
-   * Checks each key separately. That is sufficient because linearizability is a local property
-   * (Herlihy and Wing). The check of the log order against real time covers all keys together.
-   */
+  /** Checks each key's linearizability, and that the Raft log order agrees with real time. */
   check(): HistoryVerdict {
     const violations = [...this.violations];
     const all = [this.objects, this.versions, this.uploads];

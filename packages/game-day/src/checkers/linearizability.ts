@@ -108,7 +108,7 @@ class Search<State, Input, Output> {
           entry = entry.next;
         }
       } else {
-        // We reached a return, and no pending call fits. So an earlier choice was wrong.
+        // No pending operation can be linearized next, so backtrack.
         const choice = choices.pop();
         if (choice === undefined) return 'not-linearizable';
         this.#untake(choice.call);
@@ -171,7 +171,7 @@ class Search<State, Input, Output> {
     return this.#isTaken[operation] === 1 || this.#operations[operation]?.output === null;
   }
 
-  /** Cache key for the state and the linearized operations, which mostly form a prefix. */
+  /** Returns a memoization key for `state` and the set of operations linearized so far. */
   #configuration(state: State): string {
     let beyond = '';
     for (let operation = this.#low; operation < this.#high; operation += 1) {

@@ -27,7 +27,6 @@ export interface Version {
   readonly etag: string | null;
 }
 
-/** The versions of one key, newest first. */
 type VersionState = readonly Version[];
 
 /**

@@ -5,7 +5,7 @@ import type { HistoryOperation, SequentialModel } from './linearizability';
 /** The Raft log position at which a response is valid, as the gateway reports it. */
 export interface LogPosition {
   readonly group: string;
-  /** For a command: its own entry. For a query: the last entry that was applied before it. */
+  /** The Raft log index of a command or, for a query, of the last entry applied before it. */
   readonly index: number;
   readonly kind: 'command' | 'query';
 }
@@ -57,7 +57,7 @@ function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>
       returned += 1;
     }
     const point = pointOf(operation);
-    // An equal log position is a violation only for commands: two queries can share a position.
+    // A command must be later in the log than all that returned before it began. Queries may tie.
     const isCommand = operation.position?.kind === 'command';
     if (latest > point || (isCommand && latest === point)) misplaced.push(operation);
   }
@@ -72,7 +72,7 @@ function pointOf({ position }: WitnessedOperation<unknown, unknown>): number {
 
 interface Configuration<State> {
   readonly state: State;
-  /** Bit i is set once the i-th operation with unknown Raft log position has taken effect. */
+  /** Bit set over the operations that reported no Raft log index: 1 if replayed already. */
   readonly happened: number;
 }
 
@@ -124,7 +124,7 @@ class Replay<State, Input, Output> {
     return next.length > 0;
   }
 
-  /** Returns whether all operations that got a response can have taken effect. */
+  /** Ends the check. True if some valid order includes every operation that got a response. */
   end(): boolean {
     const due = this.#returnedBefore(Number.POSITIVE_INFINITY);
     return this.#withFloating(Number.POSITIVE_INFINITY).some(
@@ -140,7 +140,7 @@ class Replay<State, Input, Output> {
     return bits;
   }
 
-  /** The states reachable through operations called before `at` with unknown log position. */
+  /** The states reachable through operations that began before `at` and have no log position. */
   #withFloating(at: number): readonly Configuration<State>[] {
     if (this.#floating.length === 0) return this.#configurations;
     const found = new Map<string, Configuration<State>>();

@@ -57,7 +57,7 @@ export interface ProcessDocument {
   readonly rpc?: string;
   /** The name for `azimuth dev node`. */
   readonly node: string;
-  /** The name in `azimuth status`. The disks of one server share it. */
+  /** The node's name in `azimuth status`. It is the same for all disks of one server. */
   readonly id: string;
   /** The server's data directory, with `config.json` and `log`. */
   readonly data: string;

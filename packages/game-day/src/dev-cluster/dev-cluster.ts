@@ -101,7 +101,7 @@ export class DevCluster {
     return regions === 1 ? null : `http://${LOOPBACK}:${this.#activePort}`;
   }
 
-  /** The failover endpoint's port: the last region's port plus `REGION_PORT_STEP`. */
+  /** The port of the proxy that forwards S3 requests to whichever region takes writes. */
   get #activePort(): number {
     const { port, regions } = this.#options;
     return port + regions * REGION_PORT_STEP;
@@ -190,7 +190,7 @@ export class DevCluster {
     const name = regionName(index);
     const directory = join(this.#directory, name);
     const requested = { shape, credentials: this.regions[0]?.describe() ?? credentials };
-    // Each node has a network namespace of its own, and a process can be in only one.
+    // With one network namespace per node, each node must run in a separate process.
     const separatesRoles = this.#options.separatesRoles || links.kind === 'netns';
     const state = openRegionState(directory, { ...requested, separatesRoles }, random);
     const isIssued =

@@ -52,7 +52,7 @@ export interface DevServer {
   /** The server's name in the cluster, which also names its data directory. */
   readonly name: string;
   readonly zone: string;
-  /** The node whose address and ports the server uses. */
+  /** The id of the node whose address and ports this server process listens on. */
   readonly owner: string;
   readonly nodes: readonly DevNode[];
 }
@@ -153,7 +153,7 @@ export interface DevRegionPlan extends RootCredentials {
    * fixed at the first startup, because a disk cannot move to another server.
    */
   readonly hasStorageServers: boolean;
-  /** The ids of the stateless nodes that run in their own server instead of their zone's. */
+  /** Ids of the stateless nodes that get their own process. The others share one per zone. */
   readonly separated: readonly string[];
   /** The first of the ports that are reserved for a node. */
   readonly portOf: (nodeId: string) => number;
@@ -258,7 +258,7 @@ function roleSettings(plan: DevRegionPlan, { role, nodeId }: DevNode): object {
   if (role !== 'gateway') return {};
   const portNames = Object.keys(endpointPorts) as (keyof EndpointPorts)[];
   return {
-    // Derive the ports from the node, so a gateway keeps its URL when it moves to another server.
+    // Ports depend only on the node id, so a gateway keeps its URL whichever process hosts it.
     ...Object.fromEntries(
       portNames.map((name) => [name, plan.portOf(nodeId) + PORT_OFFSETS[name]]),
     ),

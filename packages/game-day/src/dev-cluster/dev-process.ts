@@ -35,7 +35,6 @@ type State =
       readonly pid: number;
       readonly ended: Promise<void>;
       isEndExpected: boolean;
-      /** True when the process has been ready since its last startup. */
       hasBeenReady: boolean;
     };
 
@@ -69,7 +68,6 @@ export class DevProcess {
     return this.#state.kind === 'stopped' ? null : this.#state.pid;
   }
 
-  /** Starts the process unless it already runs. */
   start(): void {
     if (this.#state.kind !== 'stopped') return;
     const { command, env } = this.#options;
@@ -170,7 +168,6 @@ export class DevProcess {
 
   #onExit(child: ChildProcess, how: string): void {
     const state = this.#state;
-    // If spawn fails, this handler runs while the state is still `stopped`.
     const isExpected = state.kind !== 'stopped' && state.child === child && state.isEndExpected;
     this.#state = { kind: 'stopped' };
     if (!isExpected) this.#options.onCrash(this, how);
@@ -178,7 +175,7 @@ export class DevProcess {
   }
 }
 
-/** Signals a server and its workers, like a machine failure. SIGTERM goes only to the server. */
+/** Signals a server and, unless the signal is SIGTERM, its worker processes too. */
 export function signalServer(pid: number, signal: NodeJS.Signals): void {
   for (const each of [pid, ...(signal === 'SIGTERM' ? [] : childrenOf(pid))]) {
     try {

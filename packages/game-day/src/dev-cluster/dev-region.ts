@@ -54,7 +54,7 @@ import type { TcpProxy } from './tcp-proxy';
 
 const STOP_TIMEOUT_MS = 8_000;
 const PORTS_PER_NODE = Object.keys(PORT_OFFSETS).length;
-/** Nodes per contiguous port block. `findFreePorts` finds at most 99 consecutive ports. */
+/** Nodes per port range. Together they may need at most 99 ports, the limit of `findFreePorts`. */
 const NODES_PER_BLOCK = 12;
 
 export interface DevRegionOptions extends Pick<
@@ -91,12 +91,12 @@ export class DevRegion {
     this.#links = links;
   }
 
-  /** Chooses ports and opens the links. Does not start any process. */
+  /** Chooses ports and sets up the network between the nodes. Does not start any process. */
   static async prepare(options: DevRegionOptions): Promise<DevRegion> {
     const { name: region, directory, shape, clusterSecret } = options.plan;
     // A fixed seed gives the same addresses at each startup, if they are free.
     const random = seededRandom(parseInt(clusterSecret.slice(0, 8), 16));
-    // Include removed nodes: a server keeps the ports of its original node after that is removed.
+    // Include removed nodes, because the server that hosted one still uses its ports.
     const all = [...devNodes(shape), ...options.plan.nodes];
     const nodes = [...new Map(all.map((node) => [node.nodeId, node])).values()];
     const portOf = await assignPorts(nodes, options.reservedPorts, random);
@@ -189,11 +189,11 @@ export class DevRegion {
   }
 
   /**
-   * Kills, freezes, thaws or starts zones or nodes. A single node first gets a server of its own,
-   * if it can have one. Returns all nodes that the action has affected.
+   * Kills, freezes, thaws or starts zones or nodes. A node named by its id is first moved to its
+   * own process, if possible. Returns all nodes that the action has affected.
    *
    * @throws StoreError NOT_FOUND for an unknown zone or node; UNAVAILABLE when a process does not
-   *   get ready; INVALID_ARGUMENT for a node that cannot be separated.
+   *   get ready; INVALID_ARGUMENT if `separate` names a node that must share its process.
    */
   async act(
     action: ControlAction,
@@ -237,8 +237,8 @@ export class DevRegion {
   }
 
   /**
-   * Isolates each node in a server, so that it can fail alone. A node with data cannot move, so the
-   * stateless nodes leave its server instead.
+   * Gives each node (one role instance) a server process to itself, so that it can fail alone. A
+   * node with data stays where it is, and the stateless nodes that share its server move out.
    */
   async #separate(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const alone = nodes.filter((node) => this.#canBeAlone(node));
@@ -255,7 +255,7 @@ export class DevRegion {
     return namesOf(alone);
   }
 
-  /** Changes the nodes of a server. A running server must restart for that. */
+  /** Changes which nodes (role instances) a server process hosts. Restarts it if it is running. */
   async #reconfigure(
     server: DevServer,
     change: (plan: DevRegionPlan) => Partial<DevRegionPlan>,
@@ -273,7 +273,7 @@ export class DevRegion {
     if (wasReady) await this.#waitReady(nodes);
   }
 
-  /** Starts stopped nodes. Nodes split off their zone's server rejoin it if it starts too. */
+  /** Starts the stopped ones among `nodes`, and waits until they are ready. */
   async #startNodes(nodes: readonly DevNode[]): Promise<readonly string[]> {
     const stateOf = (node: DevNode) => this.#processOf(serverOf(this.#plan, node)).state;
     const stopped = nodes.filter((node) => stateOf(node) === 'stopped');
@@ -346,14 +346,14 @@ export class DevRegion {
         rewriteJson(adminFile, config, 0o600);
       for (const lost of lostDirectories(config)) {
         const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
-        // Ignore a failure: the server then reports the missing directory itself when it starts.
+        // If `declare-lost` fails, the server itself reports at startup that `lost` is missing.
         await promisify(execFile)(process.execPath, args, { env }).catch(() => undefined);
       }
       if (!this.#isStopping) child.start();
     }
   }
 
-  /** Sets link faults. One on a metadata or storage node hits all such nodes of its server. */
+  /** Sets network faults. A rule for a metadata or storage node affects all those on its server. */
   setLinks(rules: readonly ScopedRule[]): Promise<void> {
     const endOf = (scope: string): string => {
       const node = this.#plan.nodes.find(({ nodeId }) => nodeId === scope);
@@ -502,7 +502,7 @@ interface Unit {
   readonly role: DevRole | 'server';
 }
 
-/** A server's name and role in `cluster.json`: those of its only node, or `ZONE-server`. */
+/** Returns the name and role under which `cluster.json` lists a server. */
 function unitOf({ zone, nodes: [first, second] }: DevServer): Unit {
   return (second === undefined ? first : undefined) ?? { nodeId: `${zone}-server`, role: 'server' };
 }
@@ -511,7 +511,7 @@ function namesOf(nodes: readonly DevNode[]): string[] {
   return nodes.map(({ nodeId }) => nodeId);
 }
 
-/** Reserves the ports of a server for each node. */
+/** Reserves a range of free ports for each node. */
 async function assignPorts(
   nodes: readonly DevNode[],
   reserved: ReadonlySet<number>,

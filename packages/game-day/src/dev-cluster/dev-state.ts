@@ -24,7 +24,7 @@ const STORAGE_NODES_OF_MANY_GROUPS = 9;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {
-  /** The cluster id of a 1.0 region. Present until its nodes are migrated to servers. */
+  /** The cluster id. Set only while the region's directories have the layout of release 1.0. */
   readonly clusterId?: string | undefined;
   readonly clusterSecret: string;
   /** The key that encrypts the secrets in the metadata, in base64. */
@@ -34,7 +34,7 @@ export interface RegionState extends RootCredentials {
   readonly hasStorageServers: boolean;
   /** True when the region has been ready once. */
   readonly isFormed: boolean;
-  /** Processes that were added later, oldest first. */
+  /** Processes added after the region was created, oldest first. */
   readonly added: readonly DevNode[];
   /** Names of removed processes. They are never reused. */
   readonly removed: readonly string[];
@@ -43,8 +43,7 @@ export interface RegionState extends RootCredentials {
 /**
  * Reads the state of a region, or creates it. New credentials replace the stored ones.
  *
- * @throws StoreError INVALID_ARGUMENT for credentials that are easy to guess, or for a shape that
- *   differs from the stored one.
+ * @throws StoreError INVALID_ARGUMENT for weak credentials, or an attempt to change the topology
  */
 export function openRegionState(
   directory: string,
@@ -125,10 +124,7 @@ function defaultShape(requested: Partial<DevShape>): DevShape {
   return { zones, storagePerZone, indexGroups: requested.indexGroups ?? (isMany ? zones : 1) };
 }
 
-/**
- * True if each storage node needs its own server: in a single zone, so that the nodes can fail
- * independently, and with three or more per zone, so that one can be drained.
- */
+/** True if each storage node needs its own server process, to be failed or drained alone. */
 function needsStorageServers({ zones, storagePerZone }: DevShape): boolean {
   return storagePerZone > (zones === 1 ? 1 : 2);
 }

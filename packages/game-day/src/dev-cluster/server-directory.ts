@@ -26,8 +26,8 @@ export function readServerState(data: string): ServerState | null {
 }
 
 /**
- * A server's directories that were wiped or removed since its last startup. It treats them as
- * missing mounts until they are declared lost, which the launcher does in place of an operator.
+ * Returns a server's directories that were wiped or removed since its last startup. The caller must
+ * declare them lost, or the server takes them for volumes that are not mounted yet.
  */
 export function lostDirectories({ data, disks }: { data: string; disks: string[] }): string[] {
   const formatted = disks.filter((disk) => existsSync(join(disk, 'disk.json')));
@@ -41,8 +41,8 @@ export function lostDirectories({ data, disks }: { data: string; disks: string[]
 }
 
 /**
- * Turns the node directories of release 1.0 into data directories of servers with the same ids. It
- * only adds files, and can be repeated after a crash. Does nothing without `clusterId`.
+ * Upgrades the per-node directories of release 1.0 to `azimuth server` data directories. It only
+ * adds files, and can be repeated after a crash. Does nothing without `clusterId`.
  */
 export function adoptNodes(
   plan: DevRegionPlan,

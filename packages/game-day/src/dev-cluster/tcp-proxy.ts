@@ -55,7 +55,6 @@ export class TcpProxy {
     });
   }
 
-  /** Probes `url` and returns the HTTP status; null without a response. */
   async statusOf(url: string): Promise<number | null> {
     return (await probe(url, this.#probes))?.status ?? null;
   }

@@ -16,11 +16,11 @@ export interface KeyInUse {
   indeterminateWrites: number;
   /** The last ETag that a client saw. Conditional requests use it, so that some of them succeed. */
   lastEtag: string | null;
-  /** The versions with data that clients saw last. Only for versioned buckets. */
+  /** Versions that clients recently wrote or read, without delete markers. Empty if unversioned. */
   readonly versions: { readonly versionId: string; readonly etag: string }[];
 }
 
-/** The object keys that all clients share. Each is retired while its history is cheap to check. */
+/** The object keys that clients share. They rotate, to keep linearizability checks cheap. */
 export class KeysInUse {
   readonly #prefix: string;
   readonly #limits: KeyLimits;

@@ -78,7 +78,7 @@ export class ObjectRequests {
     });
   }
 
-  /** Uploads an object in one part, which already uses every step of a multipart upload. */
+  /** Runs a complete multipart upload with a single part. */
   async putInParts(session: S3Session, key: KeyInUse, rival: S3Session | null): Promise<void> {
     const path = this.#path(key.name);
     const body = newBody(this.#context.random);

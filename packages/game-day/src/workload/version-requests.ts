@@ -47,7 +47,6 @@ export class VersionRequests {
     return undefined;
   }
 
-  /** Reads the current version. */
   async get(session: S3Session, name: string, key?: KeyInUse): Promise<void> {
     const call = { method: 'GET', path: this.#path(name) } as const;
     const { response, etag, ...times } = await sendRead(session, name, call, this.#context);

@@ -175,7 +175,7 @@ export class AwsChunkedSource implements ByteSource {
       // Some clients send an empty line between the trailers and their signature.
       const isSignatureToCome =
         hasTrailer && signatures !== null && this.#trailerSignatureHex === null;
-      // minio-go ends a trailer with a bare LF and adds a CRLF. That empty line is not the end.
+      // minio-go ends a trailer with LF CR LF. Do not take that empty line for the end of the body.
       const isEndToCome = this.#isBareTrailer && signatures === null;
       this.#isBareTrailer = false;
       if (!isSignatureToCome && !isEndToCome) this.#state = 'done';

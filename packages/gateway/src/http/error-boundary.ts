@@ -34,7 +34,7 @@ export class ErrorBoundary {
     this.#logger.error({ scope, error, ...fields }, 'internal error');
   }
 
-  /** Reports what a listener of `emitter` throws, and then calls `end` with the event's values. */
+  /** If a listener of `emitter` throws, logs it and calls `end` with the event's arguments. */
   guardEvents(emitter: EventEmitter, end: (values: readonly unknown[]) => void): void {
     const emit = emitter.emit.bind(emitter);
     emitter.emit = (event: string | symbol, ...values: unknown[]): boolean => {

@@ -54,8 +54,8 @@ export interface Exchange {
 }
 
 /**
- * Returns a context that records the requester and S3 operation in bucket events. They are needed
- * if the bucket has notification rules, or if the operation determines the event's name.
+ * Returns a context that records the requester and S3 operation in bucket events, if the bucket has
+ * notification rules or the operation has its own event name, like `ObjectCreated:Copy`.
  */
 export function attributed(
   context: OperationContext,

@@ -7,7 +7,7 @@ import { S3Error } from '@azimuth/s3-protocol';
 /** The minimum upload rate. Slower uploads time out, because they tie up memory and sockets. */
 export interface MinimumProgress {
   readonly windowMs: number;
-  /** Bytes that must arrive per window, unless the gateway is applying backpressure. */
+  /** Bytes that must arrive every `windowMs`, unless the gateway is applying backpressure. */
   readonly bytes: number;
 }
 
@@ -15,7 +15,6 @@ export const DEFAULT_MINIMUM_PROGRESS: MinimumProgress = { windowMs: 30_000, byt
 
 /** The source of the bytes: Node's IncomingMessage, or a `WireBody` that bypasses the parser. */
 export interface IncomingStream {
-  /** True when every byte has arrived. */
   readonly complete: boolean;
   readonly destroyed: boolean;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;

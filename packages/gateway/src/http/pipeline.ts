@@ -184,7 +184,7 @@ export class Pipeline {
     let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
-      // Spare admin calls: operators need them most in an outage, and they have separate deadlines.
+      // Never abort admin calls: operators need them in an outage, and they time out separately.
       if (notes.service === 'admin') continue;
       if (body.receivedBytes !== exchange.progressBytes) {
         exchange.progressBytes = body.receivedBytes;
@@ -263,7 +263,7 @@ export class Pipeline {
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
   }
 
-  /** Counts in-flight S3 requests, which stop Raft groups from quiescing. Admin calls do not. */
+  /** Counts in-flight S3 requests. While there are any, Raft groups keep their fast heartbeats. */
   #countS3Requests(change: 1 | -1): void {
     this.#s3Requests += change;
     this.#options.leaders.noteRequests(this.#s3Requests);

@@ -22,7 +22,7 @@ import { atTime, parsePointInTime } from '../s3/point-in-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
-/** Exempt from `concealMissing`: copy operations hide a missing source key themselves (P-3). */
+/** Operations that decide for themselves whether to report a missing key as AccessDenied (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
 
@@ -38,9 +38,9 @@ export interface AccessAttempt {
 export type GrantedAccess = Pick<S3Request, 'bucketRecord' | 'decision'>;
 
 /**
- * Checks every permission that the operation needs, without awaiting synchronous decisions.
+ * Checks every permission that the operation needs.
  *
- * @throws S3Error AccessDenied; NoSuchBucket, which every caller may learn.
+ * @throws S3Error AccessDenied; NoSuchBucket, even to a caller without any permission.
  */
 export async function requireOperationAccess(
   attempt: AccessAttempt,
@@ -81,7 +81,7 @@ export async function requireOperationAccess(
 
 /**
  * Re-authenticates and re-authorizes a streaming request against the current keys and policies.
- * Presigned URLs and sessions can expire meanwhile, but a header signature does not.
+ * Presigned URLs and sessions must still be unexpired. An Authorization header's age is ignored.
  *
  * @param bucket the bucket that the request was first authorized for
  * @throws S3Error as for a new request; NoSuchBucket also if the bucket was recreated.
@@ -143,8 +143,8 @@ async function requirePossibleAccess(
 }
 
 /**
- * Chooses the error for a refused request. A missing object has no ACL that could allow a read. So
- * a caller who may list the bucket learns that the object is missing (P-3).
+ * Chooses the error for a refused request: normally AccessDenied. If access depends on the ACL of
+ * an object that does not exist, a caller who may list the bucket gets a 404 instead (P-3).
  */
 async function refusalOf(
   { head, principal, facts }: AccessAttempt,

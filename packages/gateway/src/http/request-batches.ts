@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** Limit on a request batch. A larger one would delay admission, and with it load shedding. */
+/** Most requests held back to start together. More would delay rejecting them under overload. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {

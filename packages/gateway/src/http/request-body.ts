@@ -53,7 +53,7 @@ export function openRequestBody(
   if (!isStreamed && (contentLength === undefined || contentLength === '0')) {
     if (payload.kind === 'hashed' && payload.sha256Hex !== EMPTY_SHA256) {
       const mismatch = hashMismatch(payload.sha256Hex, EMPTY_SHA256);
-      // Without Content-Length, defer the mismatch: MissingContentLength takes precedence.
+      // Without Content-Length, fail only on read, so that MissingContentLength is thrown first.
       if (contentLength !== undefined) throw mismatch;
       return { ...ABSENT_BODY, source: { readInto: () => Promise.reject(mismatch) } };
     }

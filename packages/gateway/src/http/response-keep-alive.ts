@@ -6,7 +6,7 @@ import { XML_DECLARATION } from '@azimuth/s3-protocol';
 import type { S3Response } from '@azimuth/s3-protocol';
 
 const INTERVAL_MS = 5_000;
-/** Early response headers. They stop nginx from buffering the keep-alive whitespace. */
+/** `x-accel-buffering` makes nginx forward each byte at once, so the client does not time out. */
 const HEADERS = { 'content-type': 'application/xml', 'x-accel-buffering': 'no' };
 
 /**

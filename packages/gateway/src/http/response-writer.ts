@@ -25,7 +25,7 @@ const JOINED_WRITE_BYTES_MAX = 16 * 1024;
  * small chunk only once a third of the send buffer, possibly over a megabyte, has drained.
  */
 const WRITE_TIMEOUT_MS = 10 * 60_000;
-/** Timeout for a stalled download that blocks queued ones. It fires just before they time out. */
+/** Write timeout while other downloads queue behind this one; just below their queue timeout. */
 const CONTENDED_WRITE_TIMEOUT_MS = 40_000;
 const CONTENTION_CHECK_MS = 2_000;
 const READ_GRACE_MS = 30_000;
@@ -110,7 +110,6 @@ export function endResponse(target: ServerResponse): void {
   target.end();
   const { socket } = target;
   if (socket === null || unsentBytesOf(socket) === 0) return;
-  // Node closes the socket after this long without activity.
   socket.setTimeout(READ_GRACE_MS);
   // Clear the timeout before Node's own `finish` listener sets the keep-alive timeout.
   target.prependOnceListener('finish', () => socket.setTimeout(0));

@@ -168,7 +168,7 @@ const ROUTES_BY_TARGET = groupBy(ROUTES, ({ scope, subresource }) => `${scope} $
 /** The only subresources that a request may combine: `uploadId` and `partNumber`. */
 const PAIRED: ReadonlySet<string> = new Set(PART_PARAMETERS);
 
-/** Extra query parameters allowed on writes and multipart reads, by scope or subresource. */
+/** Optional query parameters, by resource type or subresource, for `refuseUnknownParameters`. */
 const PARAMETERS = new Map<string, readonly string[]>([
   ['object', ['versionId']],
   ['tags', ['tagKeys']],
@@ -178,7 +178,7 @@ const PARAMETERS = new Map<string, readonly string[]>([
   ...Object.keys(IDENTIFIED_CONFIGURATIONS).map((name) => [name, ['id']] as const),
 ]);
 
-/** The parameters of ListParts, and cache busters such as `_`, which cannot name a subresource. */
+/** Query parameters accepted when reading a multipart upload: ListParts' own and cache busters. */
 const READS_UPLOAD = /^(?:max-parts|part-number-marker|encoding-type|[_\d]+)$/;
 
 /**
@@ -219,9 +219,9 @@ export function routeRequest(head: RequestHead): string {
 }
 
 /**
- * Rejects unknown query parameters (G-16). One may select a new S3 operation, and we would
- * overwrite or delete the object instead. Reads are exempt, because clients add cache busters.
- * Reads with `uploadId` are not: a new operation would get the ListParts response as its data.
+ * Rejects unknown query parameters (G-16), which may select an S3 operation that we lack. Ignoring
+ * them could turn that operation into an overwrite, a delete or, with `uploadId`, a ListParts.
+ * Other reads may have unknown parameters, because clients add cache busters.
  */
 function refuseUnknownParameters(route: Route, { method, query }: RequestHead): void {
   const { scope, subresource, required = [] } = route;

@@ -157,10 +157,9 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
 }
 
 /**
- * Keeps Node from pausing the parser of a TLS connection. Node does that when a request arrives
- * before the last response has drained, which on a busy server needs no pipelining. TLS still
- * delivers the records that it has read, and the paused parser rejects them (HPE_PAUSED).
- * `PIPELINED_MAX` bounds the queued responses instead, and reading the request resumes the socket.
+ * Keeps Node from pausing the HTTP parser of a TLS connection, as it does when a request arrives
+ * before the previous response has drained. TLS would still deliver its buffered data, and the
+ * paused parser would fail with HPE_PAUSED. `PIPELINED_MAX` bounds the queued responses instead.
  */
 function keepParsing(socket: Socket): void {
   if (isTlsSocket(socket)) (socket as { _paused?: boolean })._paused = false;
@@ -206,7 +205,7 @@ function repairOf(
 ): (error: ParserError, socket: Socket) => boolean {
   const [serveHttp] = server.listeners('secureConnection') as ((http: HttpConnection) => void)[];
   const serve = (http: HttpConnection): void => serveHttp?.call(server, http);
-  /** Sockets moved to a new parser. The timeouts that their old parsers report are ignored. */
+  /** Sockets whose malformed request was repaired. Errors from the failed parser are ignored. */
   const repaired = new WeakSet<Socket>();
   return (error, socket) => {
     if (repaired.has(socket)) return true;

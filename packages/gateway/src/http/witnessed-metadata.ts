@@ -5,7 +5,6 @@ import type { EventRequest } from '@azimuth/records';
 export interface LogPosition {
   readonly name: string;
   readonly group: string;
-  /** The Raft log index, or null if it is unknown. */
   readonly logIndex: number | null;
 }
 
@@ -48,7 +47,7 @@ export function attributedMetadata(
 
 /**
  * Wraps a metadata client to tag queries with `sender`, for fair sharing on the metadata nodes.
- * Each index group call first awaits `step`, unless that returns undefined.
+ * `step` runs before each call to an index group, and can delay it by returning a promise.
  */
 export function meteredMetadata(
   metadata: MetadataClient,

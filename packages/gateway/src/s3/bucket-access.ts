@@ -36,7 +36,7 @@ export async function requireBucket(
   return requireBucketNamed(name, expectedOwner, request, context);
 }
 
-/** Returns any bucket, such as a copy source, after the owner and Requester Pays checks. */
+/** Looks up a bucket by name, and checks its expected owner and Requester Pays. */
 export async function requireBucketNamed(
   name: string,
   expectedOwner: string | undefined,

@@ -16,7 +16,6 @@ export function parseListingParameters(query: Query, limitName: 'max-keys' | 'ma
   const encodingType = parseEncodingType(query);
   return {
     prefix: query.get('prefix') ?? '',
-    /** Empty when there is no delimiter. */
     delimiter: query.get('delimiter') ?? '',
     /** Maximum number of keys and common prefixes together; at most PAGE_LENGTH_MAX. */
     limit: parseLimit(query, limitName),
@@ -68,9 +67,8 @@ export function commonPrefixOf(key: string, prefix: string, delimiter: string): 
 }
 
 /**
- * The position where a listing continues after a marker. When the marker has a common prefix, the
- * listing continues after that whole prefix: the prefix was on an earlier page, or it is not
- * greater than the marker (K-3).
+ * Returns where a listing continues after `marker`. If the delimiter rolls the marker up into a
+ * common prefix, all keys under that prefix are skipped (K-3).
  */
 export function positionAfter(
   marker: string,

@@ -14,7 +14,7 @@ import type { S3Request } from './request';
 export type Integrity = 'required' | 'checked' | 'optional' | 'content-md5';
 
 /**
- * Reads a whole request document.
+ * Reads a whole request body, such as an XML document, and verifies its checksums.
  *
  * @throws S3Error MissingContentLength when a required document is missing,
  *   MaxMessageLengthExceeded, BadDigest, and the errors of parsing the headers.

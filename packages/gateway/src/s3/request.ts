@@ -50,7 +50,6 @@ export interface RequestBody {
   readonly source: ByteSource;
   /** Trailing headers (`x-amz-checksum-…`); complete once `source` was read. */
   readonly trailers: () => Headers;
-  /** Names announced by `x-amz-trailer`. */
   readonly announcedTrailers: readonly string[];
 }
 

@@ -21,7 +21,7 @@ export interface AccessTarget {
   readonly isUnknown?: boolean;
   /** ARN of the resource, for actions of other services than S3. */
   readonly arn?: string;
-  /** Set for a KMS key. Its policy or a grant must allow the action, even to its own account. */
+  /** Set if the target is a KMS key. Even its owner needs the key policy or a grant to use it. */
   readonly kmsKey?: {
     readonly accountId: string;
     readonly policy: string;
@@ -69,9 +69,9 @@ export interface AccessRequest {
 }
 
 /**
- * Azimuth's condition key for secondary permission checks: a new object's or bucket's tags, ACL and
- * lock, a copy source's tags, and listing only the buckets that the caller may use. MinIO skips
- * these checks, so a translated policy uses the key to allow exactly them.
+ * A condition key that is set in secondary permission checks: for a new object's or bucket's tags,
+ * ACL and lock, a copy source's tags, and a filtered bucket list. MinIO has no such checks, so
+ * policies imported from it allow these actions when the key is set.
  */
 export const IMPLIED_KEY = 'azimuth:Implied';
 export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
@@ -98,7 +98,7 @@ export function accessOf(
   facts: RequestFacts,
   clock: Clock,
 ): RequestAccess {
-  // Each request gets its own fair share of the event loop, because it may check 1,000 keys.
+  // The request's identity for fair CPU scheduling: one DeleteObjects may need 1,000 checks.
   const flow = {};
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await schedulerOf(clock).step(flow);

@@ -9,8 +9,8 @@ const BUILT_IN_CREATED_MS = Date.UTC(2015, 1, 6, 18, 40, 0);
 const BUILT_IN_ACCOUNT = 'aws';
 
 /**
- * The built-in managed policies. Most have their AWS names, because many scripts attach them. Two
- * are for operators, and grant nothing outside the account of the cluster's root credentials.
+ * The built-in managed policies. Most have their AWS names, because many scripts attach them. The
+ * `Azimuth…Operator` ones take effect only in the account of the cluster's root credentials.
  */
 const BUILT_IN: ReadonlyMap<string, PolicyRecord> = new Map(
   [

@@ -28,11 +28,11 @@ interface OperationAccess {
   readonly required: readonly RequiredAccess[];
   /** Replaces `required` when the request names a version (V-13). */
   readonly requiredForVersion?: readonly RequiredAccess[];
-  /** Replaces `required` for a point-in-time read. Default: `requiredForVersion`. */
+  /** The permissions needed for a point-in-time read. Default: `requiredForVersion`. */
   readonly requiredAtTime?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
-  /** Actions that the operation may check after it has read the body. */
+  /** Further IAM actions that the caller may need, depending on the request body. */
   readonly actionsOfBody?: readonly string[];
   /** True if policy conditions can test the object tags in the request's headers. */
   readonly isTagged?: boolean;
@@ -52,7 +52,7 @@ function onObject(action: string, extra?: OperationAccess['extra']): OperationAc
   return { required: [objectAccess(action)], extra };
 }
 
-/** Object permissions from pairs of actions: one without a version id, and one with it. */
+/** Requires each pair's first IAM action, or its second if the request names a version id. */
 function onVersion(...pairs: readonly (readonly [string, string])[]): OperationAccess {
   return {
     required: pairs.map(([action]) => objectAccess(action)),
@@ -127,7 +127,7 @@ function configuration(operation: string, action: string, deleteAction = `Put${a
   ];
 }
 
-/** Like `configuration`, for configurations that a bucket can have several of, and can list. */
+/** Permissions to get, put, delete and list bucket configurations that are addressed by id. */
 function identified(name: string): Entries {
   const action = `${name}Configuration`;
   return [
@@ -245,8 +245,8 @@ export const OPERATION_ACCESS: ReadonlyMap<string, OperationAccess> = new Map([
 ]);
 
 /**
- * Returns all permissions that a request of this operation needs. The only query parameter that
- * matters is `versionId`. So a parameter that selects no API cannot select a weaker permission.
+ * Returns all permissions that a request of this operation needs. Query parameters other than
+ * `versionId` are ignored, so that a caller cannot add one to get a weaker permission check.
  *
  * @throws S3Error for an `x-amz-tagging` header that cannot be read.
  */
@@ -255,7 +255,7 @@ export function requiredAccess(
   request: RequestDetail,
 ): readonly RequiredAccess[] {
   const access = OPERATION_ACCESS.get(operation);
-  // An operation that is not in the table is allowed only to callers who may do everything.
+  // For an unlisted operation, require an action of the same name, which `s3:*` would grant.
   if (access === undefined) return [{ action: `s3:${operation}`, on: 'bucket' }];
   const { requiredForVersion, requiredAtTime = requiredForVersion, isTagged = false } = access;
   const required =

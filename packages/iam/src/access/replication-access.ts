@@ -49,10 +49,7 @@ export function replicationKeyGuard({ clusterId, region, view, clock }: Sources)
   };
 }
 
-/**
- * Chooses the identity that new replication rules act as: the role `arn` or, if it does not exist,
- * the caller. An anonymous caller gets a nonexistent account.
- */
+/** Chooses the identity for new replication rules: the role `arn` if it exists, else the caller. */
 export function chooseReplicator(
   arn: string,
   caller: Principal,

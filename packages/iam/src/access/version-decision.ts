@@ -4,11 +4,7 @@ import type { VersionHead, VersionTraits } from '@azimuth/records';
 /** Looks up the version that the caller wants to use. Null when there is none. */
 export type FindHead = () => Promise<VersionHead | null>;
 
-/**
- * Checks one permission. Returns undefined if it is granted synchronously.
- *
- * @throws S3Error if it is denied.
- */
+/** Checks one permission, synchronously if possible. @throws S3Error if it is denied */
 export type PermissionCheck = (object: FindHead) => Promise<void> | undefined;
 
 /** A write's precondition: the object must still match the version that it was authorized on. */
@@ -37,7 +33,7 @@ export class VersionDecision {
     this.#find = find;
   }
 
-  /** Runs a permission check, and keeps it so that `confirm` can rerun it on another version. */
+  /** Runs a permission check, and saves it so that `confirm` can rerun it if the object changes. */
   require(check: PermissionCheck): Promise<void> | undefined {
     this.#checks.push(check);
     return check(this.#object);
@@ -50,8 +46,8 @@ export class VersionDecision {
   }
 
   /**
-   * Authorizes again for `found`, unless its owner, ACL, tags and kind match the version checked.
-   *
+   * Reruns the permission checks on `found`, if it differs from the version that they last saw in
+   * owner, ACL, tags or being a delete marker.
    * @throws as `require`.
    */
   confirm(found: VersionHead | null): Promise<void> | undefined {

@@ -18,7 +18,7 @@ const BYTES_PER_PERMIT = 256 * 1024;
 /** Minimum rate per stream under a bandwidth limit. Storage nodes abort writes that stall. */
 const STREAM_BYTES_PER_SECOND_MIN = 1024 ** 2;
 
-/** The import's dependencies. Without `importSource`, reads never fall through to the source. */
+/** The dependencies of a bucket import. Reads through it see only objects stored locally. */
 export interface ImportContext extends ObjectContext {
   readonly authorizer: Authorizer;
   readonly network: Network;
@@ -49,7 +49,7 @@ export class SourceLink {
     this.#limiter = bytesPerSecond === null ? null : new RateLimiter(clock, { bytesPerSecond });
   }
 
-  /** Runs a transfer once permits are free. Buckets are served round-robin. */
+  /** Runs a transfer within the import's concurrency limit. Buckets are served round-robin. */
   transfer<Result>(
     { name, signal }: SourceBucket,
     sizeBytes: number,
@@ -102,7 +102,7 @@ export class SourceLinks {
   }
 
   of(record: SourceRecord): SourceLink {
-    // Detect new settings by the encrypted secret key, which changes with each `import start`.
+    // Each `import start` encrypts the secret key anew, so the ciphertext identifies the settings.
     const settings = record.sealedSecretKey;
     if (this.#current?.settings === settings) return this.#current.link;
     this.close();
@@ -130,7 +130,7 @@ export function workOn(
   const decision = new VersionDecision(() => Promise.resolve(null));
   const hasObjectLock = objectLockOf(bucket) !== null;
   const there = { source: link.source, name: bucket.name, hasObjectLock, region, signal };
-  // Listings are served round-robin by `sender`, so the import gets its own fair share.
+  // `sender` is the key for fair queuing, so the import gets its own share of listing capacity.
   const caller = { principal, access, decision, signal, sender: 'import' };
   return { context, bucket, caller, there, link, remarks: new Set() };
 }

@@ -4,14 +4,14 @@ import type { DocumentAccess } from '@azimuth/cluster-client';
 import type { ImportNote } from '@azimuth/iam';
 import type { ListCursor } from '@azimuth/s3-protocol';
 
-/** A cluster imports from one source at a time. Its document has this name. */
+/** Name of the one stored `SourceRecord`: a cluster imports from one source at a time. */
 export const SOURCE = 'source';
 export const IMPORTED_BUCKETS_MAX = 2_000;
 const NOTES_MAX = 50;
 const NOTE_LENGTH_MAX = 400;
 
 export interface SourceRecord {
-  /** The source's original endpoint, kept if its address changes. Imported identities carry it. */
+  /** A stable id of the import source: its first endpoint, kept even if its address changes. */
   readonly name: string;
   readonly endpoint: string;
   readonly region: string;
@@ -22,8 +22,8 @@ export interface SourceRecord {
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
   /**
-   * The state of the last IAM sync. `digests` hash the imported identities after each step, to
-   * detect later local edits. `count` is the number of users at the source.
+   * The last IAM import. `digests` hash each state in which it may have left the identities; any
+   * other state means a local edit. `count` is the number of users at the source.
    */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
@@ -36,14 +36,14 @@ export interface SourceRecord {
   readonly notes: readonly ImportNote[];
 }
 
-/** How thoroughly an import pass compares versions. Each depth includes those before it. */
+/** How thoroughly imported versions are compared with the source, from least to most. */
 export type Depth = 'listing' | 'headers' | 'bytes';
 
-/** An operator's request for a pass. */
+/** An operator's request to sync a bucket with its import source once more. */
 export interface PassRequest {
   readonly id: number;
   readonly depth: Depth;
-  /** True to mirror the source even after mass deletions or a rollback. */
+  /** True to mirror the import source even if it lost many versions or reverted to older ones. */
   readonly acceptsDeletions: boolean;
 }
 
@@ -53,26 +53,26 @@ export const NO_COUNTS = {
   bytes: 0,
   copiedVersions: 0,
   copiedBytes: 0,
-  /** Number of previously imported versions that the pass deleted or updated. */
+  /** Number of previously imported versions that were deleted or updated to match the source. */
   changedVersions: 0,
 };
 export type PassCounts = typeof NO_COUNTS;
 
-/** Sample keys on which the import source's responses conflict. Release 1.0 stored none. */
+/** Sample keys on whose existence the import source's listings and lookups disagree. */
 export interface Disagreements {
-  /** Keys that the listing of all versions omits, although a listing of each key shows it. */
+  /** Keys that the source omits from a whole-bucket listing, but shows when listed one by one. */
   readonly omittedKeys?: readonly string[];
-  /** Keys that a listing shows, but that neither a HEAD nor a listing of the key finds. */
+  /** Keys in the whole-bucket listing that neither a HEAD nor a listing of just that key finds. */
   readonly phantomKeys?: readonly string[];
 }
 
-/** One import scan: over all source and local keys, then over the keys with recorded problems. */
+/** One import scan of a bucket: it syncs all keys, then retries those that failed earlier. */
 export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
   /**
-   * Cursor of the ListObjectsV2 cross-check that begins a requested pass; null once done. Kept out
-   * of `phase`, because a release 1.0 gateway that sees an unknown phase skips the key scan.
+   * Progress of checking our copy against the source's ListObjectsV2; null once done. This step is
+   * not a `phase`, because a release 1.0 gateway that sees an unknown phase skips the key scan.
    */
   readonly crossCheck?: ListCursor | null;
   /** All keys up to this one are done. */
@@ -86,7 +86,7 @@ export interface BucketImport extends Disagreements {
   readonly request: PassRequest;
   readonly running: Pass | null;
   readonly last: (Pass & { readonly endedMs: number }) | null;
-  /** The source's highest version count since deletions were last mirrored. Detects mass loss. */
+  /** Baseline version count of the source. If it has far fewer, its deletions are not copied. */
   readonly peakVersions: number;
   /** The latest error, and the number of consecutive failures. */
   readonly failure: { readonly reason: string; readonly count: number } | null;

@@ -18,11 +18,11 @@ const POLL_MS = 250;
 const BUCKET_SLOTS = 16;
 const SETTINGS_MS = 60_000;
 const FAILURE_PAUSE_MS = 3_000;
-/** Pause after a routine pass, as a multiple of its duration: a duty cycle of 20 %. */
+/** Pause between background scans of a source bucket, as a multiple of the last one's duration. */
 const REST_FACTOR = 4;
 const REST_MS_MIN = 10_000;
 const REST_MS_MAX = 3_600_000;
-/** Minimum pause per imported bucket. Each pass writes to the root group, waking all processes. */
+/** Minimum pause between import scans, multiplied by the bucket count to limit Raft writes. */
 const REST_MS_PER_BUCKET = 1_000;
 
 export interface ImporterParts extends Pick<JobHost, 'logger'> {
@@ -38,7 +38,7 @@ export class Importer {
   readonly #documents: ImportDocuments;
   readonly #links: SourceLinks;
   readonly #stop = new AbortController();
-  /** When the next pass and the next look at the settings may begin, by bucket id. */
+  /** By bucket id, when its objects (`pass`) and its settings are next synced from the source. */
   readonly #dueMs = { pass: new Map<string, number>(), settings: new Map<string, number>() };
   readonly #running: Promise<void>;
 
@@ -110,7 +110,8 @@ export class Importer {
       const isAwaited = kind === 'pass' && isRequested(record) && record.failure === null;
       return isAwaited || clock.monotonicMs() >= (dueMs.get(record.bucketId) ?? 0);
     });
-    // All imports share one account, which gets half of the job's concurrency: `BUCKET_SLOTS`.
+    // The scheduler caps each account's concurrency, so at most `BUCKET_SLOTS` of these run at
+    // once.
     return due.map(([name, { bucketId }]) => ({
       ...{ id: name, account: 'import' },
       run: async (signal) => {
@@ -128,7 +129,7 @@ export class Importer {
     }));
   }
 
-  /** Runs one time slice of a bucket's pass. Returns the milliseconds to wait before the next. */
+  /** Continues a bucket's import for a limited time. Returns the ms to wait before continuing. */
   async #runSlice(work: BucketWork, record: BucketImport): Promise<number> {
     const { clock, view } = this.#context;
     if (record.last === null || isRequested(record)) await this.#followSettings(work);

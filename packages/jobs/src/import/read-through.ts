@@ -1,4 +1,4 @@
-/** Serves objects that are not imported yet from the source. See docs/decisions/0041-import.md. */
+/** Reads objects from the source store until they are imported (docs/decisions/0041-import.md). */
 import { listingGroupOf, overIndexGroups } from '@azimuth/cluster-client';
 import { FairSemaphore, groupBy, hasCode, withTimeout } from '@azimuth/common';
 import { locateObject } from '@azimuth/objects';
@@ -19,9 +19,9 @@ import type { SourceEntry } from './source/source-listing';
 import { SourceError } from './source/source-store';
 import { attributesIn, headVersion, isPlainKey, readVersion } from './source/source-version';
 
-/** Limits for reading the source on behalf of clients. Admission control caps sockets first. */
+/** Connection limits for serving client reads from the store that is being imported. */
 const LIMITS = { idleTimeoutMs: 10_000, socketsMax: 4_096 };
-/** After the source fails a health probe, how long requests with a local fallback bypass it. */
+/** How long requests that can be answered locally skip the import source after it is found down. */
 const DOWN_MS = 30_000;
 const DOWN_WITHOUT_COPY_MS = 1_000;
 const FETCHES_MAX = 32;
@@ -54,7 +54,7 @@ export class ReadThrough implements ImportSource {
   }
 
   async find(...[{ bucket, key }, { versionId, here }, signal]: Args<'find'>) {
-    // Skip the source if we have the requested version: only a `null` version can be overwritten.
+    // A local version requested by id cannot be stale, unless the id is `null`, which S3 reuses.
     if (!isPlainKey(key) || (here !== null && (versionId ?? 'null') !== 'null')) return null;
     const [state] = await this.#statesOf(bucket, [key], signal);
     if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
@@ -106,7 +106,7 @@ export class ReadThrough implements ImportSource {
         if ((pagesCount += 1) === LIST_PAGES_MAX)
           throw new SourceError('the source lists too many keys that were deleted here');
       }
-      // `isTruncated` can stay false: merging with the local listing truncates at `limit` anyway.
+      // An incomplete result has over `limit` entries, from which the caller detects truncation.
       return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
     };
     return this.#request(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
@@ -114,16 +114,15 @@ export class ReadThrough implements ImportSource {
 
   async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
     const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
-    // Usually one HEAD shows that the source has nothing to import. HEAD is unreliable for a key
-    // that the source may normalize, so always sync such a key, except from MinIO, which rejects
-    // it.
+    // Ask the source with a HEAD whether there is anything to import. It may normalize a key like
+    // `a/../b`, so always try to import such keys, except from MinIO, which cannot store them.
     const isMissing = isPlainKey(at.key)
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
     if (!isMissing) return;
     const outcome = await this.#sync(at, waitMs);
     if (here !== null || outcome === null) return;
-    // The client's write replaces the source's `null` version, so fail unless that was imported.
+    // The source has a `null` version. A client may overwrite it only once it has been imported.
     const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
     if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
@@ -133,7 +132,7 @@ export class ReadThrough implements ImportSource {
     await this.#sync(at, waitMs);
   }
 
-  /** Imports a key once for concurrent callers. Null for a key closed to the import. */
+  /** Imports a key once for concurrent callers. Null if the import may no longer change it. */
   async #sync(
     { bucket, key }: Args<'fetch'>[0],
     waitMs = FETCH_WAIT_MS,
@@ -152,7 +151,7 @@ export class ReadThrough implements ImportSource {
       this.#fetching.get(id) ??
       this.#fetches.run(run, bucket.name, 1, signal).finally(() => this.#fetching.delete(id));
     this.#fetching.set(id, fetching);
-    // The copy continues after the timeout, so the client's retry finds it done.
+    // The key's import continues after the timeout, so that the client's retry can succeed.
     return withTimeout(fetching, waitMs, this.#context.clock).catch((error: unknown) => {
       const message = 'The key is being copied from the source of the import. Please try again.';
       throw hasCode(error, 'TIMEOUT') ? new S3Error('SlowDown', {}, { message }) : error;
@@ -172,7 +171,7 @@ export class ReadThrough implements ImportSource {
     fallback?: Result,
   ): Promise<Result> {
     const { clock, view } = this.#context;
-    // Skip the source after a metadata restore, which may have revived an already finished import.
+    // A metadata restore may have revived a finished import, whose source is stale. So avoid it.
     if (fallback !== undefined && isDeletionHeld(view)) return fallback;
     let link: SourceLink | undefined;
     try {
@@ -191,7 +190,7 @@ export class ReadThrough implements ImportSource {
     }
   }
 
-  /** Probes the import source, and marks it down on failure. One failed object is no proof. */
+  /** After a failed request, tests whether the whole import source is down, and records it. */
   async #probe({ source }: SourceLink): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;
@@ -227,7 +226,7 @@ function isNewer(entry: SourceEntry, here: VersionHead): boolean {
   return !isSameVersion(entry, here) && (isTimeless || !isOlderVersion(entry, here));
 }
 
-/** Queues a key for the next pass, because the source's listings may never show it. */
+/** Queues a key for the background import, because the source's listings may never show it. */
 async function noteUnseen(work: BucketWork, key: string): Promise<void> {
   const { bucket, context, caller } = work;
   const location = locateObject(bucket, key, context);

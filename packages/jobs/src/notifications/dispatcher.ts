@@ -5,20 +5,14 @@ import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 
-/**
- * Maximum concurrent log readers per account and target. Each holds one batch of events. A dead
- * target blocks only its own readers, and every account always gets at least one.
- */
+/** Most event batches in flight from one account to one notification target. */
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
-/**
- * Spaces out the full scans that count undelivered events and register missing consumers. With N
- * subscriptions, one runs every N / `SCANNED_PER_ROUND` dispatch rounds.
- */
+/** All N subscriptions are checked for undelivered events every N / this many dispatch rounds. */
 const SCANNED_PER_ROUND = 500;
 /**
- * Undelivered events in a log above which other gateways start to help (`alone`), or keep helping
- * (`shared`). The hysteresis is wide because each handover delivers some events twice.
+ * Other gateways start to help with delivery when the event backlog exceeds `alone`, and stop when
+ * it falls to `shared`. The gap is wide because moving work between gateways duplicates events.
  */
 const BEHIND_EVENTS = { alone: 2_000, shared: 20 };
 /** One metric label for all missing or forbidden targets, since tenants can invent any names. */
@@ -29,7 +23,7 @@ export interface Subscription {
   readonly bucketId: string;
   readonly owner: string;
   readonly consumer: string;
-  /** True while the target is missing, or not for this account. The events wait in the log. */
+  /** True while the notification target is missing or forbidden to `owner`. Events stay queued. */
   readonly isBlocked: boolean;
   /** Resolves when all events are handled. A batch may come again after a failure. */
   handle(events: readonly VersionEvent[], signal: AbortSignal): Promise<void>;
@@ -40,7 +34,7 @@ export interface Subscription {
 interface DispatcherOptions {
   readonly metadata: MetadataClient;
   readonly view: Pick<ClusterView, 'map'>;
-  /** The subscriptions of the present configurations: the same array until they change. */
+  /** Returns all event subscriptions. The array is the same object until they change. */
   readonly subscriptions: () => readonly Subscription[];
   readonly logger: Logger;
   readonly onBug: (error: Error) => void;
@@ -58,11 +52,11 @@ interface Reader {
 interface Subscribed {
   readonly all: readonly Subscription[];
   readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
-  /** One subscription for each distinct pair of account and permitted notification target. */
+  /** One representative subscription per account and target, used to check concurrency limits. */
   readonly pools: readonly Subscription[];
 }
 
-/** A subscription in one index group. */
+/** How far a notification subscription lags behind the event log of one Raft group. */
 interface Backlog {
   readonly group: string;
   readonly subscription: Subscription;
@@ -75,11 +69,11 @@ const targetOf = ({ consumer, isBlocked }: Subscription): string =>
 
 /** Feeds the event logs to their subscriptions (N-5). Gateways divide the work by index group. */
 export class Dispatcher {
-  /** Undelivered events per consumer at the last scan. Unusable targets count as `BLOCKED`. */
+  /** Undelivered events by target at the last scan. Unusable targets share the key `BLOCKED`. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
-  /** Counts the event log readers per notification target, and per (target, owner) pair. */
+  /** Counts the running event log readers per notification target, in total and by account. */
   readonly #counts = new Tally();
   /** For each event log with undelivered events, the last dispatch round in which it was read. */
   #servedRounds = new Map<string, number>();
@@ -93,8 +87,7 @@ export class Dispatcher {
   }
 
   /**
-   * Starts background readers for the event logs with new events. Most calls query only the logs
-   * that have capacity for a reader, so idle, blocked and stuck subscriptions cost almost nothing.
+   * Starts background readers for the bucket event logs that have undelivered events.
    *
    * @param owns true for the index groups of this process
    */
@@ -151,7 +144,7 @@ export class Dispatcher {
     await Promise.all(readers.map(({ ended }) => ended));
   }
 
-  /** True if a notification consumer of a bucket's event log no longer has a subscription. */
+  /** True if `consumer`, a cursor in the bucket's event log, has outlived its subscription. */
   isAbandoned(bucketId: string, consumer: string): boolean {
     if (isListenerConsumer(consumer)) return false;
     return consumer.startsWith(DETAILED_CONSUMER) && !this.#present({ bucketId, consumer });
@@ -172,7 +165,7 @@ export class Dispatcher {
       ?.find((each) => each.consumer === consumer);
   }
 
-  /** Each subscription's backlog in one index group. `isScan` adds buckets with no event log. */
+  /** The backlog of each subscription to a bucket in `logs` or, if `isScan`, to any bucket. */
   #backlogsIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Backlog[] {
     const { byBucket } = this.#subscribed();
     const logOf = new Map(logs.map((log) => [log.bucketId, log]));
@@ -238,7 +231,7 @@ export class Dispatcher {
     const cursor = await log.open(group, { signal });
     const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
-    // Reload the subscription: its rules may have changed during the read to match more events.
+    // Reload the subscription: if its filters changed during the read, old ones could drop events.
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();

@@ -38,9 +38,8 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
 /**
- * S3 operations whose name is sent with their metadata commands, because it determines the event
- *    name. DeleteObjects is omitted, as up to 1,000 commands per request would have to carry the
- *    name.
+ * S3 operations whose name is sent with their metadata commands, to pick the notification's event
+ *    type. DeleteObjects is left out to save space, as it sends up to 1,000 commands per request.
  */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)
@@ -123,8 +122,7 @@ interface ListenerFilter {
 
 /**
  * Formats an event for MinIO's ListenBucketNotification; empty if `filter` excludes it. As in
- * MinIO, the event name starts with `s3:` and the key is not encoded. The requester is omitted,
- * because most requests record it only in buckets with notification rules.
+ * MinIO, the event name starts with `s3:` and the key is not encoded. The requester is omitted.
  */
 export function listenerLine(
   source: EventSource,

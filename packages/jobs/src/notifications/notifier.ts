@@ -112,11 +112,11 @@ export class Notifier {
     eventMs: number,
   ): Promise<Outcome> {
     const { targets, writeDeadLetter, clock } = this.#options;
-    // Never dead-letter the dead-letter bucket's own events: each would cause the next.
+    // Writing a dead letter raises an event itself. Never dead-letter that one, or it would loop.
     const isOwnLetter = message.key.startsWith(`${target.deadLetters?.name ?? ''}/`);
     const deadLetters = isOwnLetter ? undefined : target.deadLetters;
     const isOverdue = clock.wallMs() - eventMs >= (deadLetters?.afterMs ?? Infinity);
-    // Overdue events skip a target that just failed: a timeout for each would grow the backlog.
+    // If the target just failed, dead-letter old events at once instead of timing out on each.
     let reason = isOverdue ? this.#recentFailure(name) : null;
     if (reason === null) {
       try {

@@ -39,9 +39,9 @@ export interface DeliveryContext extends ObjectContext {
 
 /** An object written for a bucket's owner: an access log, a report or an undeliverable event. */
 export interface Delivery {
-  /** The principal by which a policy allows or denies the delivery. */
+  /** The service principal that writes the object, such as `s3.amazonaws.com`. */
   readonly service: string;
-  /** The bucket whose owner has asked for the delivery. */
+  /** The bucket that the delivered log, report or event is about. */
   readonly source: BucketRecord;
   readonly bucket: string;
   readonly key: string;
@@ -69,8 +69,7 @@ export function logDelivery(
 }
 
 /**
- * Stores the object of a delivery. Its writer and the owner of the bucket get full control.
- *
+ * Writes a report or log file to a bucket. Its owner and the bucket's owner get FULL_CONTROL.
  * @throws as `authorizeDelivery` and `storeVersion`
  */
 export async function deliver(
@@ -104,8 +103,8 @@ export async function deliver(
 }
 
 /**
- * Checks that the destination takes the delivery now, as it would check a PUT. It must allow the
- * service, or the account of the source (I-5).
+ * Authorizes writing a report or log to its destination bucket, like a PUT. That bucket must allow
+ * either the delivering service principal or the source bucket's account (I-5).
  *
  * @throws S3Error NoSuchBucket, AccessDenied, KeyTooLongError, and as `requireWrites`
  */
@@ -115,8 +114,8 @@ export async function authorizeDelivery(
   signal: AbortSignal,
 ): Promise<{ readonly location: ObjectLocation; readonly caller: Caller }> {
   const { key, source } = delivery;
-  // If the destination is the source bucket's former name, require the same owner: another account
-  // may have taken that name.
+  // A bucket undeleted under a new name may still send its reports to its old name. Another account
+  // may have taken that name, so require the same owner.
   const isFormerSelf = formerNamesOf(source).includes(delivery.bucket);
   const expectedOwner = delivery.expectedOwner ?? (isFormerSelf ? source.owner : undefined);
   const bucket = await context.view.bucket(delivery.bucket, signal);
@@ -145,8 +144,9 @@ export async function authorizeDelivery(
 }
 
 /**
- * Checks that the caller may configure a delivery, which runs with the whole account's rights. The
- * destination must be writable by the caller, or open to the service principal.
+ * Checks that the caller may have logs or reports written to a destination, since the writes use
+ * the whole account's rights. The caller or the AWS service principal must be allowed to write
+ * there.
  *
  * @throws S3Error AccessDenied
  */
@@ -169,7 +169,7 @@ export async function requireMayDeliver(
     versionId: null,
   };
   if (await senderOf(delivery, context).asService('s3:PutObject', target)) return;
-  // Only the source's owner may name a missing destination, which that owner might create later.
+  // Only a bucket's owner may direct its reports to a bucket that does not exist yet.
   if (target.bucket === null && principal.canonicalId !== delivery.source.owner)
     throw new S3Error('AccessDenied');
   await access.require('s3:PutObject', target);

@@ -18,9 +18,9 @@ export interface ReportContext {
   readonly hostId: string;
   readonly logger: Logger;
   readonly boundary: { report(scope: 'background', error: unknown): void };
-  /** True for a path among the files of this server, where no report may be written. */
+  /** True for a path reserved for this server's own data. No report may be written there. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
-  /** Counts a report outcome. `dropped` is in lines or events, the others are in deliveries. */
+  /** Increments a metric. `amount` counts lines or events for `dropped`, else delivery attempts. */
   readonly count: (
     report: (typeof REPORT_KINDS)[number],
     outcome: (typeof REPORT_OUTCOMES)[number],
@@ -31,7 +31,7 @@ export interface ReportContext {
 /** A destination bucket that an operator chose. The id keeps a recreated bucket from matching. */
 export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
 
-/** Writes a report to an operator's bucket, unless it was recreated. @throws as `deliver` */
+/** Writes a report to a bucket. @throws S3Error NoSuchBucket if its id changed; as `deliver` */
 export async function deliverToChosen(
   { name, bucketId }: ChosenBucket,
   key: string,

@@ -29,11 +29,11 @@ import { AuditTrail } from './trail/audit-trail';
 
 const DISPATCH_MS = 200;
 const SWEEP_MS = 30_000;
-/** Maximum concurrent inventories. Each holds a file in memory and a scan per index group. */
+/** Maximum S3 Inventory reports generated at once. Each buffers an output file in memory. */
 const INVENTORY_SLOTS = 4;
 const INVENTORY_TRANQUILITY = 10;
 const FAILURE_PAUSE_MS = 10_000;
-/** How long the jobs keep their lease after work ends, to remove abandoned event consumers. */
+/** How long the report jobs keep their lease when idle, to clean up unused event log cursors. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
 const LAST_FLUSH_MS = 3_000;
 
@@ -162,7 +162,7 @@ export class Reports {
     );
   }
 
-  /** Runs the leased jobs, but competes for the lease only while there is work for them. */
+  /** Runs the notification and report jobs under a lease, held only while they have work. */
   #keepLease(signal: AbortSignal): Promise<unknown> {
     const { context, logger } = this.#reports;
     const { clock, view } = context;
@@ -216,7 +216,7 @@ export class Reports {
 }
 
 function ownershipOf({ context, logger, nodeId }: ReportContext): JobOwnership {
-  // Without the root key, a gateway can neither decrypt a target's URL nor write a report.
+  // Only a gateway with the root key can write reports and decrypt notification endpoint URLs.
   const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
   const leader = { holder: `${nodeId}/${context.random.bytes(4).toString('hex')}`, isFit };
   const member = { holder: nodeId, isFit };

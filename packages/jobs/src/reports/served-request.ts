@@ -8,7 +8,7 @@ export interface ServedRequest {
   readonly request: Pick<IncomingMessage, 'url' | 'httpVersion'>;
   readonly requestId: string;
   readonly head: RequestHead;
-  /** The API operation's name, `Website` or `Preflight`. `Unknown` until it is authenticated. */
+  /** An S3 operation name, or else `Website`, `Preflight` or, if unauthenticated, `Unknown`. */
   readonly operation: string;
   readonly principal: Principal;
   readonly signature: SignatureFacts | null;

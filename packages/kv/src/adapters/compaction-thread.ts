@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 
-/** Niceness for compaction: a tenth of a thread's CPU share. Starving it would stall writes. */
+/** Added niceness: about a tenth of normal CPU weight. Starving compaction would stall writes. */
 const NICE_STEP = 10;
 
 /** Thread ids from before LevelDB first opened, to spot its compaction thread. Null afterwards. */

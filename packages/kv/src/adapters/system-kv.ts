@@ -32,7 +32,7 @@ const ALL_KEYS = [NO_KEY, Buffer.alloc(6, 0xff)] as const;
 const TABLE_BYTES = 2 * 1024 * 1024;
 /**
  * Added to an iterator's `limit`, so that the JavaScript wrapper does not stop before the native
- * iterator has checked for read errors. That one sees only the low 32 bits: the real limit.
+ * code has checked for read errors. Native code reads only the low 32 bits, which are unchanged.
  */
 const NATIVE_LIMIT_OFFSET = 2 ** 32;
 

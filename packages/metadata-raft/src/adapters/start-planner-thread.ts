@@ -12,7 +12,7 @@ function threadPath(): string {
 
 /** Starts the placement planner's thread. Only large clusters need it, so no simulation does. */
 export function startPlannerThread(): PlannerThread {
-  // Do not inherit Node's flags: a test runner's could load our sources or its own hooks.
+  // Do not inherit Node's flags, which under a test runner could preload unwanted modules.
   const worker = new Worker(threadPath(), { execArgv: [] });
   let waiting: { resolve(plan: PlannedCommand[]): void; reject(error: Error): void } | undefined;
   let failure: Error | undefined;

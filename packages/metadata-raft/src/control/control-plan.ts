@@ -20,13 +20,13 @@ export interface ControlInput {
   readonly sightings: ReadonlyMap<string, NodeSighting>;
   /** Storage node incarnations whose process is known to have exited. */
   readonly ended?: ReadonlySet<string>;
-  /** The storage processes that failed a probe while their zone's metadata node was silent. */
+  /** The storage processes that failed a probe, sent because their zone seemed to be down. */
   readonly probed?:
     { readonly startedMs: number; readonly unresponsive: ReadonlySet<string> } | undefined;
-  /** When the leader first saw each storage process registered, which starts its timeout. */
+  /** When the leader first saw each storage process. Its heartbeat timeout starts no earlier. */
   readonly registeredMs?: ReadonlyMap<string, number>;
   readonly nowMs: number;
-  /** Earliest start of any heartbeat timeout: the election, or the end of a local stall. */
+  /** When this leader was elected or last unfroze. A node's silence before then is not counted. */
   readonly listeningSinceMs: number;
   readonly heartbeatTimeoutMs: number;
   /** Base hold-down: how long a down node must send uninterrupted heartbeats to be marked up. */
@@ -38,38 +38,35 @@ export const FAILED_PROBE = 'it failed a probe';
 
 /** The longest hold-down of a flapping node, counted from its last missed heartbeat. */
 const HOLD_DOWN_MAX_MS = 60_000;
-/** Recent restarts that do not count as flapping, so that an operator's restart costs no delay. */
+/** Recent restarts that do not count as flapping, which would delay marking the node up. */
 const RESTARTS_FORGIVEN = 1;
-/** How long a storage node's failed probe stays valid. It must outlast a root leader election. */
+/** How long a failed probe can get a storage node marked down. Must outlast a Raft election. */
 const PROBE_VALID_MS = 1_500;
-/** A node marked down this often recently goes down only by timeout, not for a failed probe. */
+/** After this many recent outages, only a heartbeat timeout marks a node down, not a probe. */
 const QUICK_DOWNS_MAX = 2;
 /** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
 const WRITE_ZONES_MIN = 2;
 
 /**
- * Plans the commands that the root leader should propose now for nodes and disks. Pure.
+ * Plans the commands that mark storage nodes and disks up or down. Pure.
  *
- * C1 The timeout counts from `listeningSinceMs`, so a new leader gives every node the whole
- *    time-out.
- * C2 Only heartbeats of the registered incarnation count. A process that was replaced cannot speak
- *    for its successor.
- * C3 Each time a node is marked down, the time that it must be steady before it comes back doubles,
- *    because every flap moves writes to other groups and back. A node that registers again and
- *    again, each time before its timeout expires, flaps as well. It is held down from the second
- *    time on.
+ * C1 The heartbeat timeout counts from when this leader began listening, so that after an election
+ *    every node gets the whole timeout.
+ * C2 Only heartbeats of a node's latest registered process count, not those of its predecessor.
+ * C3 A down node must send uninterrupted heartbeats for a while (the hold-down) to be marked up.
+ *    That time doubles with each outage, because every flap redirects writes. Restarts that are
+ *    faster than the timeout count as flaps too, from the second one on.
  * C4 A node whose process has exited is down at once. Only later heartbeats bring it back.
- * C5 A node that fails a probe while the metadata node of its zone is unresponsive is down at once.
- *    It may only be overloaded, so its next heartbeat brings it back without a hold-down. This rule
- *    does not apply to a node that flaps.
- * C6 A node that announces its stop is down at once, so that requests leave it while it still
- *    serves them.
+ * C5 A node that fails a probe while its zone's metadata node is unresponsive is down at once, as
+ *    that suggests a zone outage. It may only be overloaded, so its next heartbeat brings it back
+ *    without a hold-down. This rule does not apply to a node that flaps.
+ * C6 A node that announces its shutdown is down at once, so that traffic moves before it stops.
  * C7 C3, C5 and C6 take out a node that may be able to serve. They apply only while the cluster can
  *    spare it. A hold-down ends as soon as the node is needed.
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
   const commands: PlannedCommand[] = [];
-  // Apply each decision to a copy of the map, so that one round cannot take out two zones.
+  // Let each decision see the earlier ones, so that together they cannot take two zones down.
   const nodes = new Map(input.map.nodes);
   const planned = { ...input, map: { ...input.map, nodes } };
   const apply = (rule: NodeRule, state: NodeState): void => {
@@ -108,7 +105,7 @@ const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
   return input.nowMs - unresponsiveSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
 };
 
-/** Marks a node up after enough steady heartbeats (C3), or at once if it is needed (C7). */
+/** Marks a live node up once flap damping ends (C3), or at once if availability needs it (C7). */
 const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
   if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
   if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
@@ -116,7 +113,7 @@ const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, 
   return canBeSpared(map, node) ? null : 'it sends heartbeats and cannot be spared';
 };
 
-/** Takes out a stopping, frozen or flapping node, if the cluster can spare it (C7). */
+/** Marks a stopping, frozen or flapping node down, if the cluster is available without it (C7). */
 const reasonToAvoid: NodeRule = (input, node, sighting) => {
   const reason = reasonToSuspect(input, node, sighting);
   return reason !== null && canBeSpared(input.map, node) ? reason : null;
@@ -140,7 +137,7 @@ function isFrozen(
   return sighting.lastSeenMs < probed.startedMs && sighting.downs < QUICK_DOWNS_MAX;
 }
 
-/** True if no other zone has a failure, and writes remain possible without the node (C7). */
+/** True if all other zones are healthy, and enough zones stay writable without this node (C7). */
 function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
   if ([...map.nodes.values()].some(({ zone, state }) => zone !== node.zone && state !== 'up'))
     return false;
@@ -158,14 +155,14 @@ function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
   );
 }
 
-/** True if the node has just restarted again, and has not yet been stable for long enough (C3). */
+/** True if the node keeps restarting, and has not yet stayed up long enough to be used (C3). */
 function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
   if (sighting.downs <= RESTARTS_FORGIVEN) return false;
   if (input.nowMs - sighting.restartedMs > input.heartbeatTimeoutMs) return false;
   return holdDownLeftMs(sighting, input.steadyMs) > 0;
 }
 
-/** C3: the remaining time that a node must send steady heartbeats before it counts as up. */
+/** How much longer a down node must send uninterrupted heartbeats before it counts as up (C3). */
 export function holdDownLeftMs(
   { downs, lastSeenMs, steadySinceMs, isOnlySuspected }: NodeSighting,
   steadyMs: number,
@@ -194,7 +191,6 @@ function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
   return commands;
 }
 
-/** The inputs of a placement plan besides the cluster map. */
 export type PlacementFacts = Pick<
   GroupPlanOptions,
   'isSettled' | 'nowMs' | 'nodeGraceMs' | 'stuckGroups'

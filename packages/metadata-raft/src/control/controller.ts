@@ -17,7 +17,7 @@ const ROUND_MS = 500;
 const STALL_MS = 1_000;
 /** Delay before probing a disconnected node: a dying process may still have its port open. */
 const PROBE_DELAY_MS = 20;
-/** Fallback interval of the `placement` job, which normally runs when a control round wakes it. */
+/** Maximum time between runs of the `placement` job. The control loop normally wakes it sooner. */
 const PLACEMENT_INTERVAL_MS = 3_600_000;
 
 export interface ControllerOptions {
@@ -27,7 +27,7 @@ export interface ControllerOptions {
   readonly settings: ClusterSettings;
   readonly heartbeatTimeoutMs: number;
   readonly steadyMs: number;
-  /** Downtime after which a node's shard slots move, unless its entire zone is down. */
+  /** Downtime after which a node's shards are rebuilt elsewhere, unless its whole zone is down. */
   readonly nodeGraceMs: number;
   /** Checks whether the process of the node runs. Never rejects. */
   readonly probe: (node: StorageNodeEntry) => Promise<PortState>;
@@ -46,13 +46,13 @@ export class Controller {
   #listeningSinceMs: number | null = null;
   #lastRoundMs = 0;
   #registeredMs: ReadonlyMap<string, number> = new Map();
-  /** The storage processes, by incarnation id, that refused a connection since the last round. */
+  /** Ids of the storage processes that refused a connection since the control loop last ran. */
   #ended = new Set<string>();
-  /** Which storage nodes failed the last probe of a zone whose metadata node went silent. */
+  /** The storage nodes found unresponsive when their zone's metadata node last went silent. */
   #probed: ControlInput['probed'];
-  /** Callers that wait for the end of a round that has not begun yet. */
+  /** Callers that wait for the next iteration of the control loop to start and finish. */
   #waiting: (() => void)[] = [];
-  /** Callers whose control round has finished, and who still wait for its placement plan. */
+  /** Callers that have awaited a control loop iteration, and now wait for placement planning. */
   #waitingForPlan: (() => void)[] = [];
   readonly #planner: Planner;
   readonly #placement: PlacementControl;
@@ -119,8 +119,8 @@ export class Controller {
   }
 
   /**
-   * Probes the storage nodes of a zone whose metadata node is unresponsive. Followers do this too,
-   * so that the winner of the election has the result at once.
+   * Probes the storage nodes of a zone whose metadata node is unresponsive. Followers probe too: if
+   * that node was the Raft leader, its successor then knows at once which storage nodes are down.
    */
   suspectZone(zone: string): void {
     const { root, clock, probe } = this.#options;
@@ -226,7 +226,7 @@ export class Controller {
     return this.#registeredMs;
   }
 
-  /** Proposes a plan's commands. Most plans are empty, and then need no leadership check. */
+  /** If `plan` returns any commands, confirms our leadership, plans again and proposes them. */
   async #carryOut(plan: () => readonly PlannedCommand[]): Promise<void> {
     if (plan().length === 0) return;
     await this.#options.root.confirm();

@@ -8,10 +8,10 @@ export interface NodeSighting {
   readonly steadySinceMs: number;
   /** When the first heartbeat after the last restart arrived; -Infinity without a restart. */
   readonly restartedMs: number;
-  /** The node's recent flaps: times it was marked down, or restarted too quickly for that. */
+  /** The node's recent flaps: times it was marked down, or restarted before it timed out. */
   readonly downs: number;
   readonly lastDownMs: number;
-  /** True if only a failed probe marked the node down, so it may return without a hold-down. */
+  /** True if marked down by a probe, not a heartbeat timeout. It may then return without delay. */
   readonly isOnlySuspected?: boolean;
 }
 
@@ -20,7 +20,7 @@ export function isStopping(sighting: NodeSighting | null): boolean {
   return sighting?.heartbeat.isStopping === true;
 }
 
-/** Maximum number of tracked nodes. Only nodes with a certificate can send heartbeats. */
+/** Maximum number of nodes whose heartbeats are tracked. */
 const SIGHTINGS_MAX = 10_000;
 
 /** A node's flap count resets after it has not been marked down for this long. */
@@ -62,11 +62,11 @@ export class NodeMonitor {
     });
   }
 
-  /** Records that a node was marked down. Each such flap lengthens its next hold-down. */
+  /** Records that a node was marked down. Each flap makes it wait longer to be marked up again. */
   noteDown(nodeId: string, nowMs: number, { isOnlySuspected = false } = {}): void {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return;
-    // Do not count this outage again if `hear` already counted it on seeing the node restart.
+    // The outage is already counted if a heartbeat has shown that the node restarted.
     const isCounted = !isOnlySuspected && sighting.lastDownMs >= sighting.steadySinceMs;
     const count =
       isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);

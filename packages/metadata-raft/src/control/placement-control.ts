@@ -42,13 +42,13 @@ export class PlacementControl {
     this.#options = options;
   }
 
-  /** Called on becoming leader. Restarts the delay that lets storage nodes join before planning. */
+  /** Called on becoming leader. Delays placement decisions to give storage nodes time to join. */
   beginTerm(): void {
     this.#lastJoinMs = this.#options.clock.monotonicMs();
     this.#rested = null;
   }
 
-  /** True if the plan's inputs have changed. Cheap: it visits no placement group or disk. */
+  /** True if placement must be planned again because its inputs changed. Cheap to call. */
   isDue(): boolean {
     const input = this.#input();
     if (input === null) return false;
@@ -56,7 +56,7 @@ export class PlacementControl {
     return rested?.summary !== input.summary || !isSameTopology(rested.map, input.map);
   }
 
-  /** Makes one plan, if one is due, and carries it out. @throws the errors of the root group */
+  /** Plans and commits placement group changes, if due. @throws the errors of the root group */
   async run(): Promise<void> {
     const { root, planner, propose } = this.#options;
     if (!this.isDue()) return;
@@ -64,8 +64,8 @@ export class PlacementControl {
     const input = this.#input();
     if (input === null) return;
     const plan = await planner.plan(input.map, input.facts);
-    // Discard the plan if the hardware changed: it could seal placement groups that an outage
-    // needs. Changes to placement groups are routine, and each command validates its own.
+    // Discard the plan if nodes or disks changed meanwhile: it could seal placement groups that
+    // must take the writes in a new outage. Each command checks for placement group changes itself.
     if (!isSameHardware(input.map, root.commands.state.map())) return;
     this.#rested = plan.length === 0 ? input : null;
     // Run one command kind at a time, so that new placement groups open before old ones are sealed.

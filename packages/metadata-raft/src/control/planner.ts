@@ -7,7 +7,7 @@ import { planPlacement } from './control-plan';
 import type { PlacementFacts, PlannedCommand } from './control-plan';
 import type { PlannerThread, PlanRequest } from './planner-protocol';
 
-/** Up to this many disks, plan on the main thread: it takes only a few milliseconds. */
+/** Up to this many disks, placement is planned on the main thread: it takes only milliseconds. */
 export const INLINE_DISKS_MAX = 24;
 
 /** Plans placement groups. A large cluster is planned in a thread, so as not to stall Raft. */
@@ -35,8 +35,7 @@ export class Planner {
     } catch (error) {
       if (this.#running !== running) throw new StoreError('NOT_LEADER', {}, error);
       this.stop();
-      // Fall back to the main thread. That may stall Raft, but without a plan all writes could
-      // stop.
+      // Risk stalling Raft on the main thread: without new placement groups, writes could stop.
       this.#logger.error({ error }, 'the thread of the planner failed; planning without it');
       return planPlacement(map, facts);
     }

@@ -17,7 +17,7 @@ export function markStateClosed(files: FileSystem, dataDirectory: string): void 
   files.fsyncSync(dataDirectory);
 }
 
-/** True after a clean shutdown. Durably removes the marker, which the next write invalidates. */
+/** Durably removes the clean-shutdown marker file, and returns whether it existed. */
 export function takeStateClosed(files: FileSystem, dataDirectory: string): boolean {
   if (!files.existsSync(markPath(dataDirectory))) return false;
   files.rmSync(markPath(dataDirectory));

@@ -6,10 +6,7 @@ const FINDINGS_MAX = 50;
 /** Minimum time between rebuilds of a replica. If it diverges sooner, rebuilding does not help. */
 const REBUILD_INTERVAL_MS = 10 * 60_000;
 
-/**
- * Records the corruption that this process found, and outlives restarts of its metadata node. A
- * rebuild that was only a precaution appears in `list`, but not in `count`.
- */
+/** Records the corruption that this process found. Survives in-process metadata node restarts. */
 export class FindingsLog {
   readonly #clock: Clock;
   readonly #counts = new Map<Finding['problem'], number>();

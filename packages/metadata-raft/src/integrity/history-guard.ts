@@ -23,16 +23,17 @@ const ROUNDS_PER_HANDSHAKE = 5;
  * / NODES_PER_HANDSHAKE)`.
  */
 const NODES_PER_HANDSHAKE = 5;
-/** Seconds between peer handshakes in an idle cluster. Long, because each costs a TLS setup. */
+/** Seconds between rollback checks with peers when idle. Long, as each opens a TLS connection. */
 const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
 const POLL_INTERVAL_MS = 100;
 
 /**
- * Why a node has stopped serving sessions. Several reasons can apply, and each lasts until restart.
+ * Why a node has stopped serving clients. Several reasons can apply, and each lasts until restart.
  *
- * - `stale`: a peer has a newer history (H4, H7). No peer is trusted any more.
+ * - `stale`: a peer proves that our data was rolled back (H4, H7). No peer is trusted any more.
  * - `contradicted`: a leader lacks a committed entry (H5). Raft gets no more messages.
- * - `older-than-disks`: the only voter lacks entries that its disks have seen. Raft continues.
+ * - `older-than-disks`: this node is the only voter, and its log lacks a position that was saved on
+ *   its server's storage disks. Raft continues.
  */
 type FenceReason = 'stale' | 'contradicted' | 'older-than-disks';
 
@@ -50,9 +51,9 @@ export interface HistoryGuardOptions {
     MetadataDriver,
     'isQuiesced' | 'logs' | 'droppedEnds' | 'setVoteFloor' | 'seekLeaders'
   >;
-  /** How far the `root` log had got, as seen by this process's other services and their disks. */
+  /** The newest root Raft log position known to this process's other services or their disks. */
   readonly seen: SeenHistory;
-  /** Sums the commit indexes of the Raft groups that this node does not host (H6). */
+  /** Sums the commit indexes of Raft groups hosted elsewhere, to notice when they commit (H6). */
   readonly commitsElsewhere: () => number;
   readonly handshakes: Pick<HandshakeClient, 'exchange' | 'disconnect'>;
   /** Receives the handshake of each peer whose `root` log has not diverged from ours. */
@@ -65,23 +66,23 @@ export interface HistoryGuardOptions {
 
 /**
  * Protects the cluster from a rolled-back replica: a node whose directory was restored from a copy.
- * Nodes compare histories: the recent terms and the applied index of the `root` log.
+ * Nodes compare histories: the recent terms and the applied index of the `root` group's Raft log.
  *
  * H1 Raft messages pass only between nodes whose histories have not forked.
- * H2 A node serves a session only when it has all that the caller had seen at the session's start.
+ * H2 A node serves a client only if it has all history that the client had seen before connecting.
  * H3 After startup, a node votes only for a log that is as new as those of the nodes it can reach.
  *    If it has provably lost entries, it must reach all voters of the Raft group. For a group that
  *    `root` has assigned to other hosts, it must reach a majority of those.
  * H4 A node that is stale (rolled back beyond what Raft can repair) stops serving once it knows.
  * H5 A node whose leader contradicts a committed entry stops serving, leaves Raft, and keeps its
- *    replica. This catches forks of an index group alone, and forks after a stream's handshake.
- * H6 Within two `ROUND_MS` after an index group has committed, `root` gets an entry. So the history
- *    of `root` also exposes a rollback that lost only objects.
- * H7 A replica from before a disaster recovery is always stale, whoever agrees with it.
+ *    data. This catches the forks that H1 misses: outside `root`, or after the nodes connected.
+ * H6 Objects commit in other Raft groups, so `root` logs a no-op within 2 × `ROUND_MS` of such a
+ *    commit. Its history then also exposes a rollback that lost only objects.
+ * H7 A replica from before a disaster recovery is always stale, even if its peers agree with it.
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
-  /** Persists how far `root` was applied, since a crash resets its state to the last snapshot. */
+  /** Persists the root Raft group's applied position, to detect a rollback after a restart. */
   readonly #file: HistoryFile;
   readonly #kept: History;
   readonly #keptEnd: LogPosition;
@@ -91,20 +92,26 @@ export class HistoryGuard {
   readonly #loggedMessages = new Set<string>();
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
-  /** Each index group's last committed entry. Raft does not persist its commit index. */
+  /** Each index group's last committed entry, saved across restarts because Raft forgets it. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
-  /** The startup task that restricts Raft votes in case our log was rolled back (H3), or null. */
+  /**
+   * The startup task that denies our vote to candidates whose log is behind a reachable peer's
+   * (H3). Comparing with our own log is not enough, as it may have been restored from an old copy.
+   */
   #electing: Promise<void> | null = null;
   /**
-   * Our `root` log position at startup. The first handshakes report it instead of the current one,
-   * so that peers can detect a rollback even if we have caught up since.
+   * Our position in the root Raft log at startup. The first handshakes report it, so that peers can
+   * tell if our data was restored from an old copy, even if we have caught up since.
    */
   #historyAtStart: History | null = null;
   #roundCount = 0;
-  /** True if this node was unquiesced or alone since the last exchange of peer handshakes. */
+  /**
+   * True if this node was busy or the sole voter since it last polled its peers. If not, it polls
+   * less often.
+   */
   #wasActive = false;
-  /** The sum of all index groups' commit indexes at this node's last `MarkHistory` command. */
+  /** The sum of the index groups' commit indexes when `#mark` last ran, to detect new commits. */
   #markedSum = 0;
   #isMarking = false;
 
@@ -147,12 +154,18 @@ export class HistoryGuard {
     return this.#fences.has('older-than-disks');
   }
 
-  /** False while this node is fenced, or has not yet checked with its peers for a rollback. */
+  /**
+   * False if this node's metadata was found to be outdated or diverged, or until peers confirm
+   * after startup that it was not restored from an older copy.
+   */
   get isTrusted(): boolean {
     return !this.isFenced && this.#historyAtStart === null;
   }
 
-  /** Withholds votes until peers rule out a rollback (H3). Call before Raft receives messages. */
+  /**
+   * Withholds our votes until peers confirm that this node was not restored to an older state (H3).
+   * Call before Raft receives messages.
+   */
   holdVotes(): void {
     const { driver } = this.#options;
     if (this.#isAlone() || driver.logs().every(({ last }) => last.index === 0)) return;
@@ -238,8 +251,7 @@ export class HistoryGuard {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
     } else {
-      // Do not fence this node: one caller from another cluster must not stop a multi-server
-      // cluster.
+      // Only log: a handshake from another cluster must not stop a node of a multi-server cluster.
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
       this.#logOnce({ clusterId, hint }, message);
@@ -249,14 +261,14 @@ export class HistoryGuard {
 
   /**
    * Returns a function to call before each request of a session. It throws UNAVAILABLE if this node
-   * was rolled back, or lacks `root` entries that the client has seen (H2, H4).
+   * was rolled back, or lacks entries of the root Raft log that the client has seen (H2, H4).
    *
-   * @param seen the client's position in `root`; by default, this process's when the node started
+   * @param seen the client's log position. Default: the latest that this process knew at startup.
    */
   admission(seen = this.#seenAtStart): () => void {
     let isIncluded = false;
     return () => {
-      // Applied entries stay applied, so once we have caught up with the client, stop comparing.
+      // Once this node has applied all entries that the client has seen, that stays true.
       isIncluded ||= includes(this.#applied(), seen);
       if (isIncluded && !this.isFenced) return;
       const reason = isForked(this.#applied(), seen)
@@ -315,8 +327,7 @@ export class HistoryGuard {
     const { root, logger } = this.#options;
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
-      // Our Raft log was rolled back. Stop serving, but stay reachable for servers with a newer
-      // log.
+      // Our Raft log was rolled back, so stop serving clients. Peers can still reach this node.
       this.#fences.add('older-than-disks');
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');
@@ -343,7 +354,7 @@ export class HistoryGuard {
     this.#options.handshakes.disconnect();
   }
 
-  /** Shares our root Raft log position with this process's other roles, which save it to disk. */
+  /** Hands our root log position to the roles that save it on their disks to detect rollbacks. */
   #publish(): void {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
@@ -352,9 +363,9 @@ export class HistoryGuard {
   }
 
   /**
-   * Appends a marker to the `root` log if an index group has committed since the last one. Rollback
-   * detection compares `root` logs, and would otherwise miss lost object writes (H6). Never
-   * rejects.
+   * Appends a marker to the `root` Raft log if another Raft group has committed since the last one.
+   * A disk restored to an older state is detected only by its `root` log, which object writes would
+   * otherwise never advance (H6). Never rejects.
    */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;
@@ -380,13 +391,17 @@ export class HistoryGuard {
     );
   }
 
-  /** Lets this node vote only for logs as new as its peers', until its own have caught up (H3). */
+  /**
+   * A restarted node may have lost log entries. So until it has caught up, this lets it vote only
+   * for candidates whose log is as new as its peers report (H3).
+   */
   async #raiseFloors(): Promise<void> {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
     const held = new Map<string, GroupVote>();
-    // Detect a rollback only once: the root log that reveals it may catch up before index logs do.
+    // Whether this node lost log entries. Decided only once: the evidence is a short root log,
+    // which may catch up while the index groups' logs still lack entries.
     let isRolledBack: boolean | undefined;
     const atStart = this.handshake();
     while (!signal.aborted && !this.#fences.has('stale')) {
@@ -408,7 +423,7 @@ export class HistoryGuard {
         if (vote.blockedBy.length > 0 && peers.length > 0) this.#logBlocked(vote.blockedBy);
       }
       if ([...votes.values()].every(({ isReached }) => isReached)) {
-        // Lift all vote restrictions, also for Raft groups that left this node and may come back.
+        // Resume normal voting, also in Raft groups that left this node and may come back.
         for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
         break;
       }

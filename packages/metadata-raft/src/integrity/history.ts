@@ -1,6 +1,6 @@
 /**
- * Compares histories of `root`. Pure. Raft assumes that a node never forgets, and a restored copy
- * of a directory breaks that assumption. See docs/decisions/0025-old-copies.md.
+ * Compares nodes' Raft logs of the `root` group, to detect a data directory restored from an old
+ * copy: Raft is unsafe if a node forgets entries. Pure. See docs/decisions/0025-old-copies.md.
  */
 import { higherOf } from '@azimuth/raft';
 import type { LogPosition } from '@azimuth/raft';
@@ -14,7 +14,7 @@ export function isForked(a: History, b: History): boolean {
   return ofA !== undefined && ofB !== undefined && !isSame(ofA, ofB);
 }
 
-/** True if `history` has all log entries of `part`, or supersedes it by a disaster recovery. */
+/** True if Raft log `history` contains all of `part`, or is from a later disaster recovery. */
 export function includes(history: History, part: History): boolean {
   const recoveries = recoveryEpochOf(history) - recoveryEpochOf(part);
   if (recoveries !== 0) return recoveries > 0;
@@ -22,17 +22,17 @@ export function includes(history: History, part: History): boolean {
 }
 
 /**
- * True if the local replica predates a recovery that `other` knows. An empty log is exempt: a
- * joining node learns the recovery epoch only with its leader's term.
+ * True if the local replica missed a disaster recovery that `other` knows of. False if its log is
+ * empty: that is a joining node, which has yet to learn of past recoveries from its leader.
  */
 export function isSuperseded(own: Handshake, other: Handshake): boolean {
   return own.recoveryEpoch < other.recoveryEpoch && lastIndexOf(own) > 0;
 }
 
 /**
- * True if the local node (`own`) was rolled back and cannot catch up with `other` through Raft. Of
- * two forked nodes, exactly one is stale. A larger term or index decides nothing, because a
- * rolled-back replica gets those by running long enough.
+ * True if the local node (`own`) was rolled back and cannot catch up with `other` through Raft. If
+ * their logs have forked, exactly one is stale: usually the one whose branch starts at the lower
+ * index. The latest term or index proves nothing, as a rolled-back node keeps raising both.
  */
 export function isStale(own: Handshake, other: Handshake): boolean {
   if (own.recoveryEpoch !== other.recoveryEpoch) return isSuperseded(own, other);
@@ -41,8 +41,8 @@ export function isStale(own: Handshake, other: Handshake): boolean {
     return own.isAlone && other.history.index > lastIndexOf(own);
   }
   if (own.isAlone !== other.isAlone) return own.isAlone;
-  // Compare each log's first term after the fork. The one that starts at the lower index belongs to
-  // the rolled-back node; at equal indexes, the one that started later does.
+  // Compare each log's first term after the fork. A rolled-back node lost entries, so its term
+  // starts at the lower index. At equal indexes, the node whose term began later counts as stale.
   const ours = branchOf(own.history, other.history);
   const theirs = branchOf(other.history, own.history);
   return ours.index === theirs.index
@@ -51,8 +51,8 @@ export function isStale(own: Handshake, other: Handshake): boolean {
 }
 
 /**
- * True if the local node (`own`) has provably lost log entries, which may now exist only on a voter
- * that is down. `seen` is the root log position recorded in this server's other directories.
+ * True if the local node (`own`) has provably lost entries of the `root` Raft log: a peer remembers
+ * it with a longer log, or no responding node reaches `seen`, a position that this server once saw.
  */
 export function hasForgotten(
   own: Handshake,
@@ -63,13 +63,13 @@ export function hasForgotten(
   return isUnknown || wasFurther(own, responses);
 }
 
-/** True if a peer remembers a longer `root` log for the local node than it has now. */
+/** True if this node's root Raft log is shorter than a peer once saw it, so it lost entries. */
 export function wasFurther(own: Handshake, responses: readonly Handshake[]): boolean {
   const remembered = responses.flatMap(({ history }) => history.peers ?? []);
   return remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own));
 }
 
-/** The peers that a starting node must consult before it votes in one Raft group. */
+/** A Raft group's peers, which a starting node asks whether it lost log entries before it votes. */
 export interface GuardedGroup {
   readonly voters: readonly string[];
   /** The nodes to which `root` has reassigned the group. Empty if this node still hosts it. */
@@ -77,9 +77,9 @@ export interface GuardedGroup {
 }
 
 /**
- * Returns the Raft groups in which a starting node restricts its votes, in case its disk was rolled
- * back. They include groups that it should host but lacks, where it may have voted before, and
- * groups since reassigned to other nodes, whose stale replicas could elect a leader.
+ * Returns the Raft groups in which a starting node, before it votes, asks its peers whether it has
+ * lost log entries. They include groups that it should host but lacks, where it may have voted
+ * before, and groups moved to other nodes, whose leftover replicas could elect a second leader.
  */
 export function groupsToGuard(
   own: Handshake,
@@ -104,7 +104,7 @@ export function groupsToGuard(
 }
 
 /**
- * Computes from peers' handshakes the log position (`floor`) that a leader of `group` must have.
+ * Returns `floor`, the log position that a leader of `group` needs to lack no committed entry.
  *
  * @param committed the newest entry that any node has ever reported as committed
  */
@@ -116,12 +116,12 @@ export function floorOf(
   const logs = responses.flatMap((response) => response.logs.filter((log) => log.group === group));
   const dropped = responses.map((response) => new Map(response.dropped).get(group) ?? committed);
   const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
-  // A peer's last entries may be committed though it does not know yet, so include its whole log.
+  // A peer may not know yet that its last entries are committed, so `floor` must cover them all.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
 }
 
-/** Returns the index and time at which `history` forks from `other`. */
+/** Returns the start of the first Raft term in `history` after the last one shared with `other`. */
 function branchOf(history: History, other: History): Pick<Epoch, 'index' | 'startedMs'> {
   const shared = history.epochs.findLastIndex((a) => other.epochs.some((b) => isSame(a, b)));
   return history.epochs[shared + 1] ?? { index: Infinity, startedMs: 0 };

@@ -50,8 +50,8 @@ export interface IntegrityGuardOptions {
  *    serving, drops its state and gets a new one from its leader.
  * G2 It drops its state only while the other nodes have all its log entries, because an entry that
  *    it acknowledged may exist on only one other disk.
- * G3 A node does nothing that would suspend its Raft vote while a replica of another node is
- *    damaged. One damaged replica at a time can always be rebuilt.
+ * G3 A replica cannot vote while it recovers lost data. So, to keep a quorum, a node starts no such
+ *    repair while a replica of another node is damaged.
  * G4 A replica that has halted at an entry which a majority has applied counts as outvoted.
  * G5 So does a replica with a corrupt file, if two other voters exist. It publishes its damage
  *    before it checks its peers, so two replicas are never dropped at once.
@@ -69,7 +69,7 @@ export class IntegrityGuard {
     this.#options = options;
   }
 
-  /** The results of the last comparison, by group. */
+  /** By Raft group, the result of last comparing this node's replica with its peers'. */
   get verdicts(): ReadonlyMap<string, ReplicaVerdict> {
     return this.#verdicts;
   }
@@ -106,7 +106,7 @@ export class IntegrityGuard {
     await this.#running;
   }
 
-  /** Compares each local replica's state with its peers', and rebuilds it if most differ (G1). */
+  /** Rebuilds each local replica whose state differs from that of the majority (G1). */
   async compare(): Promise<void> {
     const { nodeId, logger } = this.#options;
     const endpoints = this.#options.endpoints();
@@ -139,14 +139,14 @@ export class IntegrityGuard {
       const tail = required(tails.get(endpoint.name), 'tail');
       const views = viewsOf(peers).filter(({ group }) => group === endpoint.name);
       const leaders = [...views, ...this.#ownView(endpoint)];
-      // Rebuilding drops our log, so peers must have its entries. The next startup checks again.
+      // A rebuild discards our log, so start one only if peers hold its entries.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
     this.#verdicts = verdicts;
   }
 
   /**
-   * Makes all replicas of a group skip an entry at which most of them have halted.
+   * Makes all replicas of a Raft group skip a log entry that a majority failed to apply.
    *
    * @throws StoreError PRECONDITION_FAILED; as `RaftGroup.skipEntry`
    */
@@ -160,7 +160,7 @@ export class IntegrityGuard {
     await group.skipEntry(entry);
   }
 
-  /** True if a majority applied the entry that halted this replica (G4). Transfers leadership. */
+  /** If a majority applied the entry that halted us, gives up leading and returns true (G4). */
   async #stepDownIfLeftBehind(
     endpoint: AnyEndpoint,
     peers: readonly MetadataStatus[],
@@ -190,7 +190,7 @@ export class IntegrityGuard {
     );
   }
 
-  /** Runs the pending state scans, and starts one for each idle Raft group that is due. */
+  /** Reads back all records of each Raft group that is due, so its replicas can be compared. */
   async scanStates(): Promise<void> {
     for (const { name, machine } of this.#options.endpoints()) {
       if (this.#isIdleAndDue(name, machine.lastApplied())) machine.stateScan.begin();
@@ -227,7 +227,7 @@ export class IntegrityGuard {
     await driver.rebuildReplica(group);
   }
 
-  /** True once per period for an idle Raft group, which has no log entry to trigger its scan. */
+  /** True once per `periodMs` while a Raft group's applied `index` does not change. */
   #isIdleAndDue(name: string, index: number): boolean {
     const { clock, periodMs } = this.#options;
     const nowMs = clock.monotonicMs();

@@ -16,8 +16,8 @@ export interface PeerSession {
 
 /**
  * Decides how a node with an empty log directory starts. If it is set to bootstrap but a peer has
- * committed entries, it may have lost its disk, and with it votes and acknowledged entries. It then
- * does not vote until it has caught up (pitfall 17). If no peer responds, `whenEmpty` applies.
+ * committed entries, the node may have lost its disk, and with it votes and acknowledged entries.
+ * It then does not vote until it has caught up. If no peer responds, `whenEmpty` applies.
  *
  * @throws StoreError ALREADY_EXISTS if the root group records an earlier log of this node. The
  *   operator must then replace the node under another name, or set `rejoin`.

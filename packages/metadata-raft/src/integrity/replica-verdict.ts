@@ -1,7 +1,6 @@
 import type { NodeId } from '@azimuth/raft';
 import type { ReplicaIntegrity, StateMark } from '@azimuth/records';
 
-/** The result of comparing this replica of a group with the others. */
 export type ReplicaVerdict =
   /** No other replica is known to have a different state. */
   | { readonly kind: 'agrees' }
@@ -15,9 +14,9 @@ export type ReplicaVerdict =
 const AGREES: ReplicaVerdict = { kind: 'agrees' };
 
 /**
- * Judges the replica of `self`. States are compared only at an index that two replicas have in
- * common, so a replica that is behind is never taken for a wrong one. Only replicas with the same
- * apply version are compared, because during a rolling upgrade another state is not an error. Pure.
+ * Compares the state hashes of `self` with those of other replicas at the same log index, so a
+ * lagging replica is never taken for a corrupt one. Ignores replicas with another state machine
+ * version, whose state may legitimately differ during a rolling upgrade. Pure.
  */
 export function judgeReplica(
   self: NodeId,

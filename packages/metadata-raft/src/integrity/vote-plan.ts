@@ -11,14 +11,17 @@ import type { GuardedGroup } from './history';
 
 /** How long a starting node waits for the other voters before it votes without their response. */
 export const VOTERS_WAIT_MS = 5_000;
-/** Wait before voting in a two-voter Raft group, in case a rollback made us forget a third. */
+/**
+ * How long a starting node waits before voting in a two-voter Raft group. If it was restored to an
+ * older state, the group may have a third voter that it has forgotten and has yet to hear of.
+ */
 const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
 /** What a starting node knows after one round of handshakes. */
 export interface VoteEvidence {
   readonly own: Handshake;
   readonly peers: readonly Handshake[];
-  /** The `root` log's progress as recorded outside the metadata directory, read at startup. */
+  /** The newest `root` log position known at startup from sources other than the replica itself. */
   readonly seen: History;
   /** True if, at startup, a peer remembered this node's `root` log as longer than it is. */
   readonly isRolledBack: boolean;
@@ -32,9 +35,9 @@ export interface GroupVote {
   readonly committed: LogPosition;
   /** The minimum last log position that a candidate needs for this node's vote. */
   readonly floor: LogPosition;
-  /** True once this node's own log has reached `floor`, so Raft's normal voting rule suffices. */
+  /** True once this node's log has caught up after the restart, so that it may vote normally. */
   readonly isReached: boolean;
-  /** The unreachable voters for which a rolled-back replica waits without a time limit. */
+  /** Unreachable voters that must answer before this node, restored from an old copy, votes. */
   readonly blockedBy: readonly string[];
 }
 
@@ -46,8 +49,8 @@ const UNDECIDED: GroupVote = {
 };
 
 /**
- * Recomputes the vote floor of each Raft group: the log position that a candidate needs for this
- * node's vote. Skips the groups whose local log has already reached its floor.
+ * Recomputes each Raft group's vote floor: the log position that a candidate needs for this node's
+ * vote, in case this node has lost committed entries. Skips groups whose local log has reached it.
  */
 export function planVotes(
   previous: ReadonlyMap<string, GroupVote>,
@@ -62,8 +65,8 @@ export function planVotes(
     const { committed, floor: known } = floorOf(group, before.committed, peers);
     const { isInformed, blockedBy = [] } = assess(group, guarded, evidence);
     const floor = isInformed ? known : ABSTAIN;
-    // This node votes freely once its log reaches `floor`, the position that its peers reported.
-    // The previous round's floor suffices, because under load the peers are always slightly ahead.
+    // Stop restricting this node's votes once its log reaches `floor`, which its peers reported.
+    // Reaching their previous report suffices, because under load they are always slightly ahead.
     const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
     votes.set(group, { committed, floor, isReached, blockedBy });
   }
@@ -71,8 +74,8 @@ export function planVotes(
 }
 
 /**
- * Decides whether this node has heard from enough voters to vote safely. An unreachable voter may
- * hold committed entries that the others have lost.
+ * Decides whether this node has heard from enough voters to vote safely. If logs were rolled back,
+ * as by a volume restore, only an unreachable voter may still have some committed entries.
  */
 function assess(
   group: string,

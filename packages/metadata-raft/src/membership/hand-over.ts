@@ -29,7 +29,7 @@ export async function handOver(
   while (moving.some(isMoving) && clock.monotonicMs() < deadlineMs) await clock.sleep(POLL_MS);
 }
 
-/** Picks the next leader: the live voter that has applied most, preferring `mayLead`. Pure. */
+/** Picks the next leader: the live voter that has applied most, if possible one allowed to lead. */
 export function chooseSuccessor(
   { voters, members }: Pick<GroupMembership, 'voters' | 'members'>,
   nodes: readonly Pick<MetadataNodeEntry, 'nodeId' | 'mayLead'>[],

@@ -9,7 +9,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 import { hostsOf, isAtRest, isCaughtUp } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 
-/** Free space needed per byte of a new replica, to allow for compactions and its next split. */
+/** A node takes a new replica only with this many times the replica's size in free space. */
 const FREE_SPACE_FACTOR = 2;
 /** Ranks the nodes that could host a replica. Lower is better. */
 const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasSpace: 3, isStuck: 4, hasNoSpace: 5 };
@@ -22,12 +22,12 @@ interface Host {
 
 /**
  * Assigns index groups to metadata nodes, and returns the node records that change. Until a node
- * joins just to host index groups, nothing is assigned, and each `root` voter holds all.
+ * joins just to host index groups, this is a no-op: every `root` voter hosts every group.
  *
  * A1 In each zone, a group has as many replicas as `root` has voters, to survive the same outages.
  * A2 A replica moves within its zone if its node is removed, or is silent for `nodeGraceMs`.
- * A3 Other replica moves only balance a zone's nodes, so they converge. A group makes one at a
- *    time, while all its replicas keep up, and a node takes part in one at a time.
+ * A3 Any other move must improve the balance of a zone's nodes, so moves eventually stop. A group
+ *    or node is in one such move at a time, and only while none of the group's replicas lags.
  */
 export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const { nodes } = input;
@@ -46,7 +46,8 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   const zones = [...groupBy(staying, ({ node }) => node.zone).values()];
   const votersOf = (some: readonly Host[]): number =>
     some.filter(({ node }) => !isIndexHost(node)).length;
-  // A zone gets one index replica per root voter, but at least one while a root voter is missing.
+  // Each index Raft group gets as many replicas in a zone as the root Raft group has voters there.
+  // While the root group is short of voters, every zone gets at least one.
   const seatsMin = votersOf(staying) < VOTERS_WANTED ? 1 : 0;
   for (const zone of zones) {
     for (const name of names) fillSeats(input, name, zone, Math.max(seatsMin, votersOf(zone)));
@@ -56,7 +57,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   return changed();
 }
 
-/** Assigns an index group to the `seats` best-ranked nodes of a zone (A1, A2). */
+/** Assigns an index group to `seats` nodes of a zone, preferring its current hosts (A1, A2). */
 function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[], seats: number) {
   const view = input.groups.find(({ group }) => group === name);
   const rankOf = ({ node, groups }: Host): number => {
@@ -76,7 +77,7 @@ function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[]
   for (const { groups } of ranked.slice(seats)) groups.delete(name);
 }
 
-/** Rebalances replicas within each zone, one move per index group and node at a time (A3). */
+/** Rebalances replicas within each zone. No Raft group or node is in two moves at once (A3). */
 function evenOut(input: MetadataPlanInput, zones: readonly (readonly Host[])[]): void {
   const views = input.groups.filter(({ group }) => group !== 'root');
   const busy = new Set(views.flatMap((view) => moversOf(input, view)));

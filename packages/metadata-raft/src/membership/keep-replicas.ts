@@ -12,15 +12,15 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
   readonly nodeId: string;
   readonly driver: Pick<MetadataDriver, 'openGroup' | 'logs'>;
   readonly client: Pick<MetadataAdministration, 'statusOf'>;
-  /** False while this node may be a rolled-back replica. */
+  /** False until it is ruled out that this node's metadata was restored from an old copy. */
   readonly isTrusted: () => boolean;
   readonly dropReplica: (group: string) => Promise<void>;
 }
 
 /**
- * Opens the replicas that `root` assigns to this node, and deletes those that have moved away.
+ * Opens the Raft replicas assigned to this node, and deletes those that have moved away.
  * K1 A node opens an empty replica of each assigned group, unless a split will create it.
- * K2 The local `root` may be stale, so a deletion also needs {@link isUnneeded}.
+ * K2 Our copy of the assignments may be stale, so the group's leader must confirm a deletion.
  */
 export async function keepReplicas(options: KeepReplicasOptions): Promise<void> {
   const { nodeId, root, indexes, driver, client } = options;

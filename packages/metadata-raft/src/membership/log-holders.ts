@@ -24,8 +24,8 @@ export function isHeldByOthers(
   if (newest === undefined || newest.term < tail.term) return false;
   const { voters, members, isSettled } = newest.membership;
   if (!isSettled) return false;
-  // If our last entry is from the leader's term, the leader has it too, even if it has not synced
-  // it yet. So do not take the leader's `matchIndex` for the end of its log in that case.
+  // The leader's own `matchIndex` counts only synced entries, so it may understate its log. If our
+  // last entry (`tail`) is from the leader's term, the leader wrote it, and so has it.
   const isOwn = newest.term === tail.term;
   const own = members.find(({ nodeId }) => nodeId === newest.leader);
   const end = isOwn ? tail.index : (own?.matchIndex ?? tail.index);
@@ -38,8 +38,8 @@ export function isHeldByOthers(
 }
 
 /**
- * Asks the other nodes until {@link isHeldByOthers} is true for `group`. Returns false if it is
- * still false after `timeoutMs`. The log must not grow in the meantime.
+ * Polls until other nodes, forming a majority of `group`, have this node's Raft log up to `tail`.
+ * Returns false after `timeoutMs`. The log must not grow in the meantime.
  */
 export async function waitUntilHeldByOthers(
   {

@@ -28,7 +28,7 @@ const ROUND_MS = 1_000;
 const QUIESCED_ROUND_MS = 6_000;
 const STEP_TIMEOUT_MS = 10_000;
 const STATUS_TIMEOUT_MS = 1_500;
-/** Raft leaders are rebalanced across nodes only after none has changed for this long. */
+/** Raft leaders are rebalanced across nodes only after this long without a leader change. */
 const STEADY_MS = 30_000;
 /** Maximum membership changes and leadership transfers that are started concurrently. */
 const STEPS_MAX = 16;
@@ -36,7 +36,7 @@ const STEPS_MAX = 16;
 export interface MembershipReconcilerOptions extends SweepOptions, KeepReplicasOptions {
   readonly driver: Pick<MetadataDriver, 'unquiesce' | 'isQuiesced' | 'openGroup' | 'logs'>;
   readonly client: MetadataAdministration;
-  /** The initial members, which are recorded in `root` when the cluster bootstraps. */
+  /** The metadata nodes to record as members when the cluster bootstraps. */
   readonly initialMembers: () => readonly MetadataNodeEntry[];
   /** An index group with more versions than this splits. */
   readonly indexGroupVersionsMax: number;
@@ -56,7 +56,7 @@ export class MembershipReconciler {
   #steadySinceMs = 0;
   #splitWaitsFor: string | null = null;
   #unresponsiveSinceMs = new Map<string, number>();
-  /** On the root leader: the sum of the commit indexes of the groups that it does not hold. */
+  /** Summed commit indexes of the Raft groups not hosted here, to notice when they commit. */
   commitsElsewhere = 0;
 
   constructor(options: MembershipReconcilerOptions) {
@@ -85,7 +85,7 @@ export class MembershipReconciler {
     return this.#rounds.close();
   }
 
-  /** Records an operator's layout change. @throws StoreError NOT_LEADER, INVALID_ARGUMENT */
+  /** Changes metadata nodes or index groups. @throws StoreError NOT_LEADER, INVALID_ARGUMENT */
   async onIntent({
     intent,
     isDryRun,
@@ -153,8 +153,8 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    // While a whole zone is down, do not count its nodes as gone. Otherwise the first node to
-    // return would be assigned all of the zone's replicas.
+    // The replicas of `gone` nodes are reassigned. Exclude zones that are entirely down, or the
+    // first node to return would be assigned all of its zone's replicas.
     const zones = new Set(statuses.map(({ zone }) => zone));
     const gone = this.#goneOf(
       state.nodes.filter((node) => !spareBytes.has(node.nodeId) && zones.has(node.zone)),
@@ -195,7 +195,7 @@ export class MembershipReconciler {
     };
   }
 
-  /** Makes or finishes a split, if one is due. Returns whether it did. */
+  /** Starts or finishes the split of an index group, if one is due. Returns whether it did. */
   async #split(state: SplitPlanInput): Promise<boolean> {
     const { root, client, logger } = this.#options;
     const step = planSplit(state);
@@ -211,8 +211,8 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // Record the split only once the new index group serves a read, which proves that a majority
-    // has its state. The request names the split, so an unrelated group of that name rejects it.
+    // Record the split only once the new index group serves a read, which proves that a majority of
+    // its replicas have its state.
     await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;
@@ -247,7 +247,7 @@ export class MembershipReconciler {
   }
 }
 
-/** Returns the lowest apply version among `nodes`; 0 if one of them did not respond. */
+/** Returns the lowest state machine version among `nodes`; 0 if one of them did not respond. */
 export function commonApplyVersion(
   nodes: readonly Pick<MetadataNodeEntry, 'nodeId'>[],
   statuses: readonly MetadataStatus[],

@@ -34,7 +34,7 @@ export function planIntent(
   }
   const voters = nodes.filter((node) => !isIndexHost(node));
   const plan = planChange(voters, intent, alive, zones);
-  // A node promoted to voter of `root` keeps its Raft log and its index groups.
+  // If a new `root` voter already hosts index groups, keep its entry and change only its state.
   const promote = (node: MetadataNodeEntry): MetadataNodeEntry => {
     const host = hostOf(node.nodeId);
     if (host?.state === 'draining') refuse(`${host.nodeId} is leaving`);
@@ -44,7 +44,7 @@ export function planIntent(
 }
 
 /**
- * Refuses to remove a node with a leaderless index group, whose membership cannot be changed.
+ * Refuses to remove a node that hosts a leaderless index group: Raft needs a leader for that.
  *
  * @param led the Raft groups whose leader responds now
  * @throws StoreError INVALID_ARGUMENT (`reason`)
@@ -64,8 +64,8 @@ export function requireLeaders(
 }
 
 /**
- * Plans adding or removing nodes that vote only in index groups. It needs no quorum check, because
- * each index group changes its members only when that is safe.
+ * Plans adding or removing nodes that vote only in the Raft groups of the object index. It needs no
+ * quorum check, because each of those groups changes its members only when that is safe.
  */
 function planHostChange(
   nodes: readonly MetadataNodeEntry[],
@@ -138,7 +138,7 @@ function planChange(
     return { put: [], remove: [], lines: ['this change is already in progress'] };
   if (busy !== undefined) {
     if (isTakenBack(nodes, add.length, remove)) return planCancel(nodes, remove);
-    // During another change, allow only replacements: a node that never joins must be replaceable.
+    // While a node is joining or leaving, allow only swaps, so that a stuck node can be replaced.
     if (add.length !== remove.length) {
       refuse(`a change is in progress: ${busy.nodeId} is ${busy.state}`);
     }
@@ -257,7 +257,7 @@ function planCancel(nodes: readonly MetadataNodeEntry[], remove: readonly string
 /**
  * Checks that a majority of both the old and the new voters is alive, as joint consensus requires.
  * A joining node counts as alive, because the change waits for it. A dead node that is already
- * leaving is ignored: the leaders of Raft groups where it still votes check their own quorum.
+ * leaving is not counted as a voter. That is safe, as each Raft leader rechecks its own quorum.
  */
 function requireQuorums(
   before: readonly MetadataNodeEntry[],

@@ -5,7 +5,7 @@ import { hostsOf, isAtRest, isCaughtUp, isSameSet } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 import { planHosts } from './host-plan';
 
-/** One membership, leadership or node record change, with a human-readable reason to log. */
+/** One planned change to a Raft group's members or leader, or to the list of metadata nodes. */
 export type MetadataStep = { readonly reason: string } & (
   | {
       readonly kind: 'members';
@@ -28,13 +28,13 @@ export type MetadataStep = { readonly reason: string } & (
  * P0 A group's target nodes are recorded in `root` before its membership changes.
  * P1 Each group takes one step at a time from the configuration that its leader reports, so the
  *    operator may change the plan halfway. New nodes become learners first. Then one joint change
- *    adds all new voters and removes all leaving ones. A new voter of `root` votes nowhere before
- *    it has caught up in all its groups, or a small group would depend on it for the hours in which
- *    a large one is transferred.
+ *    adds all new voters and removes all leaving ones. A node that joins `root` stays a learner in
+ *    all its groups until it has caught up in each. Otherwise a small group's quorum would depend
+ *    on a node that is busy for hours receiving a large group.
  * P2 Nodes stay marked as joining or leaving until every group reports its final configuration.
- * P3 Leadership leaves a node that may not lead at once. Leaders are rebalanced only when no other
- *    change is needed, one at a time. A transfer must improve the balance of nodes, or that of
- *    zones without harming that of nodes. So transfers converge, and no leader moves back.
+ * P3 An ineligible leader is replaced immediately. Leaders are rebalanced only when no other change
+ *    is needed, one at a time. A transfer must improve the balance of nodes, or that of zones
+ *    without harming that of nodes. So transfers converge, and no leader moves back.
  */
 export function planMetadata(input: MetadataPlanInput): MetadataStep[] {
   const put = planHosts(input);

@@ -27,8 +27,7 @@ interface Kept {
  * After a power loss, the root state restarts from an old snapshot, which may lack the current
  * leaders. To avoid rejecting them, the saved list wins until the root state has caught up.
  *
- * An address in the settings wins until the root group reports a change from the address it had at
- * startup. Older addresses that appear during log replay are ignored.
+ * If the settings and the root group disagree on an address, {@link SettingsPrecedence} decides.
  */
 export class PeerList {
   readonly #files: FileSystem;
@@ -57,10 +56,10 @@ export class PeerList {
   }
 
   /**
-   * Adopts the nodes that `root` names. Its last change is at `index`. Returns false when it names
-   * no nodes, is out of date, or changes nothing.
+   * Replaces the peer list with `nodes`, the root Raft group's list as of log index `index`.
+   * Returns false, and does nothing, if that list is empty, older than ours, or the same.
    *
-   * @param isReplayed true when the change may be from before this node's startup.
+   * @param isReplayed true when the list may be from before this node's startup.
    */
   follow(nodes: readonly RaftPeer[], index: number, isReplayed: boolean): boolean {
     const peers = nodes.map((node) => this.#addressOf(node, isReplayed));
@@ -77,8 +76,8 @@ export class PeerList {
   }
 
   /**
-   * Adopts a peer's node list like `follow`, but keeps the nodes in `voters`. The peer's Raft
-   * history may have diverged from ours, and we need our own voters to elect a leader.
+   * Replaces our node list with a peer's, but keeps the nodes in `voters`. The peer's Raft history
+   * may have diverged from ours, and we need our own voters to elect a leader.
    */
   learn(nodes: readonly RaftPeer[], index: number, voters: readonly string[]): boolean {
     const kept = this.#peers.filter(({ nodeId }) => voters.includes(nodeId));

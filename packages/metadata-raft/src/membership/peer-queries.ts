@@ -26,7 +26,7 @@ interface PeerQueryOptions extends Pick<
   readonly peers: readonly RaftPeer[];
 }
 
-/** Decides what an empty log means, from the setting and from the responses of the other nodes. */
+/** Asks the peers, and decides whether a node with an empty log bootstraps, joins or rejoins. */
 export async function resolveEmptyLog(
   options: PeerQueryOptions,
   disk: LogDisk,

@@ -86,7 +86,7 @@ const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 const CALLERS: Partial<Record<SessionRequest['kind'], readonly Role[]>> = {
   lead: ['metadata'],
   members: ['metadata'],
-  // Restricted, because a forged handshake could make a node stop serving.
+  // Other roles may not send handshakes, because a forged one could make a node stop serving.
   greet: ['metadata', 'admin'],
   intent: ['admin'],
   skip: ['admin'],
@@ -136,7 +136,7 @@ function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIden
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // A replication worker may write one document only: its own report on the root encryption key.
+  // A replication worker may write only the document that says which root encryption keys it has.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`

@@ -3,8 +3,8 @@ import { SCAN_HOLD_MS } from '@azimuth/records';
 import type { Command, IndexQueries } from '@azimuth/records';
 
 /**
- * Delays the responses to a bucket's writes while a scan opens in all index groups. The scan is
- * then causally consistent: it never has a client's later write without its earlier one.
+ * Delays the responses to a bucket's writes while each index group takes a snapshot for a scan. So
+ * the snapshots together never contain a client's later write without its earlier one.
  */
 export class HeldResponses {
   readonly #clock: Clock;
@@ -22,7 +22,10 @@ export class HeldResponses {
     this.#holds.set(bucketId, ended);
   }
 
-  /** Resolves when a scan stops delaying responses for the command's bucket; undefined if none. */
+  /**
+   * Resolves when writes to the command's bucket may be acknowledged again; undefined if they may
+   * now. Acknowledgements pause while the index groups take a consistent snapshot of the bucket.
+   */
   endOf({ args }: Command): Promise<void> | undefined {
     return this.#holds.get((args as { readonly bucketId?: string }).bucketId);
   }

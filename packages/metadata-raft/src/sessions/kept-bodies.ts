@@ -2,7 +2,7 @@ import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
 /** Window for measuring thread load. It is long enough to average out bursts of background work. */
 export const LOAD_SAMPLE_MS = 2_000;
-/** Most inline data that a busy node delays moving to blobs. Each 32 MiB keeps one file open. */
+/** Cap on the small-object data that a busy node keeps in its metadata instead of in blobs. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
 
 export interface BodyKeeper {
@@ -15,8 +15,8 @@ export interface BodyKeeper {
 }
 
 /**
- * Returns how many bytes of small object bodies an index group keeps in its metadata. Moving them
- * to blobs is expensive, so a busy node keeps more than `wantedBytes` if it has the space. Pure.
+ * Returns how many bytes of small objects a Raft group may keep inline: normally `wantedBytes`.
+ * Moving the excess to storage nodes is expensive, so a busy node with spare space keeps more.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
   if (!node.isBusy || node.spaceLevel !== 'ample') return wantedBytes;

@@ -59,13 +59,10 @@ const WATCH_MS_MAX = 10_000;
 const WATCH_GRID_MS = 2_000;
 /** Added to watch timers. One that fired early would cost another wait and ReadIndex round. */
 const TIMER_SLACK_MS = 5;
-/**
- * How long a stopping storage node waits for gateways to stop using it. The wait is short, because
- * the gateway on the same server never acknowledges the change.
- */
+/** How long a stopping storage node waits for all gateways to learn that it is stopping. */
 const STOP_SETTLE_MS_MAX = 250;
 
-/** Commands whose response waits until the gateways have the change: {@link WatcherProgress}. */
+/** Commands whose response is delayed until the gateways have seen the change. */
 const SETTLING_COMMANDS: ReadonlySet<string> = new Set<RootCommandName>([
   'CreateBucket',
   'SetBucketConfiguration',
@@ -125,9 +122,9 @@ export interface SessionServiceOptions {
   readonly load: Pick<ThreadLoad, 'isBusy'>;
   readonly isOlderThanDisks: () => boolean;
   readonly clockStatus?: () => MetadataStatus['clock'];
-  /** Handles an operator's intent for the metadata nodes, on the root leader. */
+  /** Handles an operator's request to change Raft members or leaders, or to split the index. */
   readonly onIntent: (request: RequestOf<'intent'>) => Promise<MetadataIntentResult>;
-  /** Handles an operator's request to skip an entry, on the leader of its group. */
+  /** Handles an operator's request to skip a Raft log entry that a majority failed to apply. */
   readonly onSkip: IntegrityGuard['skipEntry'];
   /** Called when a storage node announces its stop. Resolves once the control loop has reacted. */
   readonly onStopping: () => Promise<void>;
@@ -143,7 +140,7 @@ export class SessionService {
   readonly #responses: WatchResponses;
   readonly #held: HeldResponses;
   readonly pins: SnapshotPins;
-  /** Limits concurrent range queries, fairly by sender. `REQUESTS_MAX` bounds its queues. */
+  /** Limits concurrent range queries, and shares them fairly among accounts. */
   readonly #ranges = new FairSemaphore({ permits: RANGE_QUERIES_MAX, share: 1 });
   #requests = 0;
   #watches = 0;
@@ -160,7 +157,7 @@ export class SessionService {
       mapVersion: () => options.root.commands.state.counters.mapVersion,
     });
     options.root.group.onLeadershipChange(({ role, term }) => {
-      // Give the previous leader's watchers time to reconnect. Term 1 has no previous leader.
+      // After a failover, let watch clients reconnect before assuming that all have seen a change.
       if (role === 'leader' && term > 1) this.#watchers.lead();
     });
   }
@@ -187,7 +184,6 @@ export class SessionService {
     }
   }
 
-  /** Called when the session of `peer` has ended. */
   forget(peer: PeerIdentity): void {
     this.#watchers.forget(peer);
   }
@@ -247,7 +243,7 @@ export class SessionService {
     return encodeRecord({ ok: true, result, logIndex } satisfies SessionResponse);
   }
 
-  /** Runs a linearizable query. `onRead` gets its log index, unless the state changed meanwhile. */
+  /** Runs a linearizable query. Calls `onRead` with the log index that it read at, if known. */
   async #query(
     { group, name, args, sender, split }: RequestOf<'query'>,
     onRead: (logIndex: number) => void = () => undefined,
@@ -261,8 +257,8 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
-      // Start holding back write responses before ReadIndex. Otherwise a write could be
-      // acknowledged in between, and yet be missing from the scan's snapshot.
+      // Delay write acknowledgements from now on. Otherwise a write could be acknowledged during
+      // the ReadIndex round below, and yet be missing from the snapshot that `OpenScan` takes.
       if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
@@ -294,7 +290,7 @@ export class SessionService {
     };
   }
 
-  /** Acquires a range query permit and returns its release. @throws StoreError OVERLOADED */
+  /** Waits to run a range query; call the result when done. @throws StoreError OVERLOADED */
   async #awaitRange(sender: string | undefined): Promise<() => void> {
     const late = new AbortController();
     const cancel = this.#options.clock.schedule(RANGE_WAIT_MS_MAX, () => late.abort());
@@ -308,7 +304,7 @@ export class SessionService {
     }
   }
 
-  /** Reports which blobs the local replica references as of `appliedMs`, without a quorum read. */
+  /** Reports which of the blobs are referenced according to the local replica, which may lag. */
   #witness({ group, blobIds }: RequestOf<'witness'>): BlobWitness {
     const { nodeId } = this.#options;
     const { machine, commands } = this.#indexEndpoint(group);
@@ -321,7 +317,7 @@ export class SessionService {
     }
   }
 
-  /** Maps a read error. Corruption triggers a rebuild, and sends the caller to another replica. */
+  /** For a corruption error, starts a rebuild and returns UNAVAILABLE. Others pass unchanged. */
   #afterRead(group: string, error: unknown): unknown {
     if (!hasCode(error, 'STATE_CORRUPT')) return error;
     this.#options.onCorrupt(group, error);
@@ -478,7 +474,7 @@ export class SessionService {
     throw new StoreError('NOT_LEADER', { group, ...this.#hostOf(group) });
   }
 
-  /** Picks a host of `group` round-robin, to redirect a client that knows only `root`'s voters. */
+  /** Picks another node with a replica of `group`, round-robin, to redirect a client to. */
   #hostOf(group: string): { readonly leader?: string } {
     const { root, nodeId } = this.#options;
     const hosts = root.commands.state

@@ -11,7 +11,7 @@ import { encodeResponse } from './encode-response';
 const KEPT_MAX = 8;
 /** Budget of watch response bytes per event loop iteration. */
 const TURN_BYTES = 4 * 1024 * 1024;
-/** Fixed overhead that each watch response is charged against the `TURN_BYTES` budget. */
+/** For throttling, each watch response counts as this many bytes on top of its size. */
 const MESSAGE_BYTES = 64 * 1024;
 
 export interface EncodedChanges extends Pick<WatchResult, 'kind' | 'version'> {
@@ -19,12 +19,12 @@ export interface EncodedChanges extends Pick<WatchResult, 'kind' | 'version'> {
 }
 
 /**
- * Builds watch responses. Every process holds a watch, and a change completes them all at once on
- * Raft's thread. So they share one encoding, and are throttled to let Raft heartbeats through.
+ * Builds responses to cluster map watches. One change wakes the watches of all processes, on Raft's
+ * thread. So that heartbeats are not delayed, a response is encoded once, and sending is throttled.
  */
 export class WatchResponses {
   readonly #clock: Clock;
-  /** Limits the response bytes per event loop iteration. Only open watches wait in its queue. */
+  /** Limits the bytes of watch responses sent per event loop iteration. */
   readonly #turn = new FairSemaphore({ permits: TURN_BYTES, share: 1 });
   readonly #kept = new Map<string, EncodedChanges>();
   /** The map for which the cache is valid. Every watched change creates a new map object. */
@@ -34,7 +34,7 @@ export class WatchResponses {
     this.#clock = clock;
   }
 
-  /** Encodes and caches a watcher's changes. @throws StoreError INVALID_ARGUMENT if no cluster */
+  /** Encodes the changes for `query`. @throws StoreError INVALID_ARGUMENT before bootstrap */
   changesFor(commands: RootCommandSet, query: WatchQuery): EncodedChanges {
     const { since, withIdentities, takesSettings } = query;
     const map = commands.state.map();
@@ -46,22 +46,19 @@ export class WatchResponses {
     });
   }
 
-  /**
-   * Encodes the response to one of `watches` open watches. Under load it throttles, alternating
-   * between full maps for starting processes and updates for running ones.
-   */
+  /** Encodes the response to one of `watches` open watches, after a delay if load is high. */
   async respond(
     { map, ...changes }: EncodedChanges,
     fields: Omit<WatchResult, 'kind' | 'version'>,
     watches: number,
   ): Promise<Buffer> {
     const costBytes = MESSAGE_BYTES + (map?.length ?? 0);
-    // Throttle only large broadcasts, so that a small, idle cluster needs no timer wakeups.
+    // Throttle only if the responses to all watchers add up to many bytes.
     if (watches * costBytes > TURN_BYTES)
       this.#clock.schedule(0, await this.#turn.acquire(changes.kind, costBytes));
     const result = { ...changes, ...fields, ...(map && { map: null }) };
     const response = encodeResponse(result);
-    // Splice the encoded map over the trailing one-byte null; MessagePack values are context-free.
+    // `map` is already MessagePack. It replaces its null placeholder, the response's last byte.
     return map === null ? response : Buffer.concat([response.subarray(0, -1), map]);
   }
 }

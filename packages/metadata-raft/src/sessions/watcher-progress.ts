@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** A watcher that is unresponsive for this long is gone or has found another leader. */
+/** A client that has not polled for cluster map changes for this long counts as gone. */
 const WATCHER_IDLE_MS_MAX = 3_000;
 const SETTLE_MS_MAX = 1_000;
 /** How long a new leader allows for the watch clients of the old leader to reconnect to it. */
@@ -18,15 +18,14 @@ interface Waiting {
 }
 
 /**
- * Tracks which version of the root state each watcher has. When a watcher asks for changes after a
- * version, it has that version. When all watchers have asked for changes after a new version, the
- * change is in force on every watcher that can be reached.
+ * Tells when a change to the root Raft group has reached all watchers: the processes that long-poll
+ * for changes. A poll for changes after version N proves that its sender has N.
  *
  * W1 A change waits for a watcher for at most SETTLE_MS_MAX. A watcher that is cut off delays one
- *    change and is then forgotten until it asks again. A watcher whose session ends is forgotten at
- *    once.
- * W2 A new leader knows no watchers yet. It first waits for the time in which all reachable
- *    watchers ask, and only then treats its list as complete.
+ *    change and is then forgotten until it polls again. A watcher whose session ends is forgotten
+ *    at once.
+ * W2 A new leader knows no watchers yet. It gives them GATHER_MS to reconnect, and only then treats
+ *    its list as complete.
  */
 export class WatcherProgress {
   readonly #clock: Clock;
@@ -42,7 +41,7 @@ export class WatcherProgress {
     return this.#watchers.size;
   }
 
-  /** Records that the session `watcher` has version `since`, and is polling for later changes. */
+  /** Records that `watcher` has seen the cluster map up to version `since`, and polls for more. */
   hear(watcher: object, since: number): void {
     const polledMs = this.#clock.monotonicMs();
     if (!this.#watchers.has(watcher)) this.#forgetIdle(polledMs);
@@ -55,12 +54,12 @@ export class WatcherProgress {
     if (this.#watchers.delete(watcher)) this.#release(watcher, Infinity);
   }
 
-  /** Called on becoming leader: starts the wait for watchers to reconnect to this node (W2). */
+  /** Call on becoming leader. Delays `settled` until watchers have had time to reconnect (W2). */
   lead(): void {
     this.#gatheredMs = this.#clock.monotonicMs() + GATHER_MS;
   }
 
-  /** Resolves when every recently active watcher has `version`, or on timeout (W1). */
+  /** Waits until all active watchers have seen root state `version`, or until a timeout (W1). */
   async settled(version: number): Promise<void> {
     const waitMs = this.#gatheredMs - this.#clock.monotonicMs();
     if (waitMs > 0) await this.#clock.sleep(waitMs);
@@ -87,7 +86,7 @@ export class WatcherProgress {
     });
   }
 
-  /** Records that `watcher` has seen map version `since`, which may complete some waits. */
+  /** Notes that `watcher` has map version `since`, and wakes callers that waited only for that. */
   #release(watcher: object, since: number): void {
     for (const waiting of [...this.#waiting]) {
       if (since < waiting.version) continue;

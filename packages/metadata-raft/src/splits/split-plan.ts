@@ -29,7 +29,7 @@ export type SplitStep =
  * P1 One group splits at a time, and only while all its replicas can clone it.
  * P2 Every split is eventually recorded in `root`. A recorded split is repeated if disaster
  *    recovery has lost it from the parent's log.
- * P3 No group splits while an unrelated group has the name that its child would get. The unrelated
+ * P3 No group splits while an empty group, left by release 1.0.0, has its child's name. The empty
  *    group would take over half of the keys, and report their blobs as unreferenced.
  */
 export function planSplit(input: SplitPlanInput): SplitStep | null {
@@ -51,8 +51,8 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
 }
 
 /**
- * Returns why a split must wait if its new index group's name is taken (P3), else null. Release
- * 1.0.0 created such empty groups when the `indexGroups` setting was raised.
+ * Returns why a split must wait if its new index group's name is taken (P3), else null. That can
+ * happen because release 1.0.0 created empty index groups when `indexGroups` was raised.
  */
 function strangerOf({ groups }: SplitPlanInput, split: number): string | null {
   const { child } = groupsOfSplit(split);

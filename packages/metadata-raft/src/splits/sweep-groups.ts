@@ -5,7 +5,7 @@ import type { Clock, Logger, StoreError } from '@azimuth/common';
 
 import type { GroupEndpoint } from '../group-endpoint';
 
-/** The post-split sweep pauses this many times as long as each step took, to yield under load. */
+/** Cleanup after an index group split pauses this many times as long as each step took. */
 const PAUSE_FACTOR = 3;
 const PAUSE_MS_MAX = 250;
 

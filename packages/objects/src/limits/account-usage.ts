@@ -10,7 +10,7 @@ export interface UsageAccess {
 
 /** A pending read of an account's usage, shared by concurrent callers. */
 interface Batch {
-  /** The buckets to sum, by id. Callers add their own, which the cluster view may still lack. */
+  /** The buckets whose usage is summed, by id. Each caller adds the bucket of its request. */
   readonly buckets: Map<string, Pick<BucketRecord, 'bucketId'>>;
   nowMs: number;
   readonly usage: Promise<MeteredUsage>;
@@ -32,7 +32,7 @@ export class AccountUsage {
     this.#access = access;
   }
 
-  /** Sums the usage of all the bucket owner's buckets, with reservations unexpired at `nowMs`. */
+  /** Sums the usage of the owner's buckets, with the quota reserved by writes as of `nowMs`. */
   read(bucket: BucketRecord, nowMs: number): Promise<MeteredUsage> {
     const batch = this.#waiting.get(bucket.owner) ?? this.#open(bucket.owner);
     batch.buckets.set(bucket.bucketId, bucket);

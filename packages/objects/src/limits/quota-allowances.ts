@@ -8,11 +8,11 @@ import type { Quota } from '@azimuth/s3-protocol';
 
 import type { UsageAccess } from './account-usage';
 
-/** Fewest index groups for reserving quota in bulk. With fewer, each write can query them all. */
+/** With fewer index groups, no quota is reserved in advance: checking each write is cheap. */
 const INDEX_GROUPS_MIN = 4;
 /**
- * How long writes may draw on quota that was reserved in bulk. The reservation itself lasts longer,
- * so that it still covers slow commits and usage reads.
+ * How long new writes may use quota that this process reserved in advance. It is well below the
+ * reservation's lifetime, so that even a slow write shows in the usage before that ends.
  */
 const SPENDING_MS = RESERVATION_MS / 3;
 /** Minimum time between a process's bulk quota reservations for one bucket. */
@@ -21,14 +21,14 @@ const WRITES_MIN = 4;
 /** A bulk quota reservation is this multiple of the amount written since the previous one. */
 const DEMAND_FACTOR = 4;
 /**
- * Reserving `amount` of quota in bulk requires this much free quota: `amount *
- * ALLOWANCE_HEADROOM_FACTOR + alreadyReserved * RESERVED_HEADROOM_FACTOR`.
+ * Writes that use quota reserved in advance count twice for a while (A3). So reserving requires
+ * ample free quota: this multiple of the new amount, plus a multiple of what is already reserved.
  */
 const ALLOWANCE_HEADROOM_FACTOR = 1_024;
 const RESERVED_HEADROOM_FACTOR = 16;
 /**
- * Quota is no longer reserved in bulk once this fraction of its metadata limit is used, because
- * reservations do not count metadata bytes.
+ * A quota also limits metadata bytes, which reservations do not count. So once this fraction of
+ * that limit is used, no quota is reserved in advance, and each write is checked on its own.
  */
 const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
@@ -48,10 +48,10 @@ interface Parts extends UsageAccess {
 
 /** The quota that this process has reserved in bulk for its writes to one bucket. */
 interface Writer {
-  /** The reservation id. Reusing it keeps the bucket's list of reservations cheap to rewrite. */
+  /** Identifies this process's quota reservation for the bucket. Each renewal reuses it. */
   readonly id: string;
   readonly group: string;
-  /** The amounts of quota recently requested, and when. The reservation is their sum. */
+  /** This process's recent requests for quota. It keeps their sum reserved. */
   requested: readonly (Amount & { readonly atMs: number })[];
   /** The writes since quota was last reserved in bulk. Null while a reservation is in flight. */
   demand: { amount: Amount; writes: number; readonly sinceMs: number } | null;
@@ -63,16 +63,18 @@ interface Writer {
  * reservation nor a usage query to every index group.
  *
  * A1 An allowance is reserved before the usage is read, like the quota for a single write.
- * A2 It stays fully reserved for `RESERVATION_MS`. Its writes commit in other index groups, and
- *    usage is not read atomically across groups. After an early release, a reader could miss both.
+ * A2 It stays fully reserved for `RESERVATION_MS`. Usage is not read atomically across index
+ *    groups, so after an early release, a quota check could see neither a write nor its
+ *    reservation.
  * A3 So its writes count twice for a while. It is therefore granted only far below the quota.
- * A4 All index groups must already meter the bucket. Until then, per-write reservations start them.
+ * A4 It is granted only once all index groups track the bucket's usage. Until then, each write
+ *    reserves its own quota, which starts that tracking.
  *
  * @see O'Neil, "The Escrow Transactional Method", 1986
  */
 export class QuotaAllowances {
   readonly #parts: Parts;
-  /** Bulk quota reservations by bucket id. An entry expires a minute after its last renewal. */
+  /** Quota reserved for future writes, by bucket id. It expires a minute after its last renewal. */
   readonly #writers = new Map<string, Writer>();
 
   constructor(parts: Parts) {
@@ -127,7 +129,7 @@ export class QuotaAllowances {
       return;
     }
     if (this.#writers.get(bucketId) === writer) this.#writers.delete(bucketId);
-    // Release the expired reservation, which would otherwise stay in the bucket's usage record.
+    // Release the expired quota reservation, or it would stay in the bucket's usage record.
     if (requested.length > 0)
       metadata.index(group, 'ReserveRoom', { bucketId, id, amount: null }).catch(() => undefined);
   }
@@ -151,8 +153,8 @@ export class QuotaAllowances {
       if (await isFarBelow(limits, amount, nowMs))
         writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, limits };
     } catch (error) {
-      // Drop the writer, so that the next quota reservation gets a new id. The failed command may
-      // still be applied, and would overwrite a newer reservation with the same id.
+      // Drop the bucket's state, so that its next quota reservation gets a new id. The failed
+      // command may still be applied, and would overwrite a newer reservation with the same id.
       this.#writers.delete(bucketId);
       if (!(error instanceof StoreError)) throw error;
     } finally {
@@ -170,7 +172,7 @@ export class QuotaAllowances {
   }
 }
 
-/** Whether usage is far enough below every quota to grant `amount` (invariant A3). */
+/** True if every quota would still have ample headroom after reserving `amount` (A3). */
 async function isFarBelow(limits: readonly Limit[], amount: Amount, nowMs: number) {
   for (const { quota, usage } of limits) {
     const metered = await usage(nowMs);

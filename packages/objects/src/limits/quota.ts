@@ -18,15 +18,15 @@ import type { Limit } from './quota-allowances';
 
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { baseMs: 10, maxMs: 500 };
-/** Minimum metadata budget per index group, because keys do not spread evenly. */
+/** Floor for each index group's share of a metadata size quota, since keys spread unevenly. */
 const GROUP_BUDGET_BYTES_MIN = 256 * 1024;
 /**
- * Multiple of the metadata limit up to which deletes and attribute removals still succeed. It is
- * enough to clean up a full bucket, but bounds the events and delete markers that they add.
+ * Deletes add metadata too (events, delete markers). So that a bucket at its metadata quota can
+ * still be cleaned up, deletes and attribute removals succeed up to this multiple of the quota.
  */
 const CLEANUP_FACTOR = 3;
 
-/** Returns a command's `budget`: one index group's share of the metadata that quotas allow. */
+/** Returns the metadata size quota of the bucket or its owner, divided among the index groups. */
 export function budgetOf(
   bucket: BucketRecord,
   { view, accountQuotas }: Pick<ObjectContext, 'view' | 'accountQuotas'>,
@@ -60,7 +60,7 @@ export async function refuseChangeOverQuota(
 /** Which keys a DELETE without a version id may name: any, those with an object, or none. */
 export type DeletableKeys = 'any' | 'existing' | 'none';
 
-/** Returns which keys may be deleted under the quota. Delete markers and events use metadata. */
+/** Applies the metadata quota to DELETE, which can add metadata: a delete marker or an event. */
 export async function deletableKeys(
   bucket: BucketRecord,
   context: ObjectContext,
@@ -72,7 +72,7 @@ export async function deletableKeys(
   return addsMarker && load >= CLEANUP_FACTOR ? 'none' : 'existing';
 }
 
-/** Builds the QuotaExceeded error for metadata that has reached a size quota's limit. */
+/** Builds the QuotaExceeded error for too much metadata, which a size quota also limits. */
 export function metadataQuotaExceeded(): S3Error {
   const message =
     'The quota for metadata is used up. Delete versions or delete markers by their id, abort ' +
@@ -81,7 +81,7 @@ export function metadataQuotaExceeded(): S3Error {
   return new S3Error('QuotaExceeded', {}, { message });
 }
 
-/** Returns the used fraction of the tightest metadata limit; 0 without a size quota. */
+/** Size quotas also cap metadata. Returns the used fraction of the tightest cap, or 0 if none. */
 async function metadataLoad(bucket: BucketRecord, context: ObjectContext): Promise<number> {
   const loads = limitsOf(bucket, context)
     .filter(({ quota }) => quota.bytes !== undefined)
@@ -153,7 +153,7 @@ async function commitReserved<Result>(
     const reserved = await metadata
       .index(group, 'ReserveRoom', { ...reservation, amount: growth })
       .catch((error: unknown) => {
-        // The bucket has too many reservations. Retry, since other writers release theirs soon.
+        // Too many writes hold a reservation on the bucket's quota. They end soon, so retry.
         if (hasCode(error, 'INVALID_ARGUMENT')) return null;
         throw error;
       });
@@ -177,7 +177,7 @@ async function commitReserved<Result>(
   throw new S3Error('SlowDown');
 }
 
-/** Throws if `growth` exceeds the quota. Returns false if only others' reservations block it. */
+/** Throws if `growth` exceeds the quota. False if it would only with other writes in flight. */
 async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
   const metered = await usage(nowMs);
   // Count deleted versions kept for recovery too, or a tenant could fill the cluster with them.

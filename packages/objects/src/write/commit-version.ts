@@ -12,8 +12,8 @@ import type { ObjectLocation } from '../object-location';
 import { preserveUncopied } from './preserve-uncopied';
 
 /**
- * How long a commit waits for the import of the object that it replaces. A retry uploads the body
- * again, so this is just under the usual 60 s read timeout of clients and proxies.
+ * How long a commit waits for the import of the object that it replaces. Giving up forces a new
+ * upload, so it waits nearly the usual 60 s read timeout of clients and proxies.
  */
 const IMPORT_WAIT_MS = 50_000;
 
@@ -62,9 +62,8 @@ export async function commitVersion<Result>(
     );
   } catch (error) {
     if (precondition === null || !hasCode(error, 'KEY_NOT_FOUND', 'KEY_CHANGED')) throw error;
-    // The precondition held before the body was read. If the If-Match object is missing now, a
-    // DELETE came in between. That is a conflict, not a 404 (C-7), and so is a write to the key
-    // during a multipart upload (C-11). A condition that fails stays PreconditionFailed.
+    // The precondition held before the body was read, so another request has interfered: it deleted
+    // the If-Match object (C-7), or wrote the key during this multipart upload (C-11).
     const Condition = precondition.ifMatch === null ? 'If-None-Match' : 'If-Match';
     throw new S3Error('ConditionalRequestConflict', { Condition, Key: key }, { cause: error });
   }

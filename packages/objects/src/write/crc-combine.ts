@@ -15,11 +15,11 @@ interface Polynomial {
   readonly widthBits: number;
   /** The polynomial P in reflected form, without its highest term. */
   readonly reflected: bigint;
-  /** x^(2^n) mod P at index n. */
+  /** Element n is x^(2^n) modulo the CRC polynomial. */
   readonly powers: readonly bigint[];
 }
 
-/** Precomputed powers of x: 53 for a safe-integer byte length, plus 3 to convert it to bits. */
+/** Entries in `Polynomial.powers`: enough for data of up to 2^53 bytes, which is 2^56 bits. */
 const POWERS_COUNT = 56;
 
 const POLYNOMIALS: Readonly<Record<CrcAlgorithm, Polynomial>> = {
@@ -81,7 +81,7 @@ function powerOfX(polynomial: Polynomial, sizeBytes: number): bigint {
   return power;
 }
 
-/** a · b mod P in the reflected representation. */
+/** Multiplies `a` and `b` modulo the CRC polynomial, all in bit-reversed (reflected) form. */
 function multiply(polynomial: Pick<Polynomial, 'widthBits' | 'reflected'>, a: bigint, b: bigint) {
   let product = 0n;
   let shifted = b;

@@ -9,11 +9,11 @@ import type { ObjectLocation } from '../object-location';
 const UNCOPIED_APPLY_VERSION = 28;
 
 /**
- * Prepares an overwrite or a delete of a key in a bucket that is being imported, and returns extra
- * arguments for its command. Unless versioning is enabled, the command replaces the `null` version,
- * which the import then never copies. With a recovery window, that version is copied first, so that
- * the window keeps it. Without one, the index records that its history is incomplete, so that a
- * later rewind does not mistake the key for a new one.
+ * Prepares an overwrite or a delete in a bucket that is being imported. Unless versioning is
+ * enabled, it supersedes an object that may not be imported yet, and then never will be. If the
+ * bucket keeps replaced objects for recovery, that object is imported first. Otherwise this returns
+ * a flag for the write command, which marks the history as incomplete, so that a point-in-time
+ * restore does not mistake the key for a new one.
  *
  * @throws S3Error ServiceUnavailable when the source fails; SlowDown when the copy exceeds `waitMs`
  */

@@ -37,8 +37,8 @@ export interface ContentOptions {
 }
 
 /**
- * Stored bytes that nothing references yet. Size, ETag and checksum describe the bytes that came
- * from the source, in whatever form they are stored.
+ * Stored bytes that nothing references yet. Size, ETag and checksum are those of the original data,
+ * before compression or encryption.
  */
 export interface StoredContent {
   readonly data: CommittedData;
@@ -64,7 +64,7 @@ export async function storeContent(
       outagePolicy: outagePolicyOf(bucket),
       spread: spreadOf(storageClass),
       storageClass,
-      // Only part 1 may be inline in metadata: completion loads all parts, and 10,000 are 80 MB.
+      // Inline only part 1 in the metadata, or completing a 10,000-part upload would load 80 MB.
       isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
       // The ETag needs the MD5.
       digests: algorithm === null || algorithm === 'MD5' ? ['MD5'] : ['MD5', algorithm],
@@ -86,8 +86,8 @@ export async function storeContent(
 }
 
 /**
- * Commits written data. The data is discarded only when the commit was certainly refused. When the
- * outcome is unknown, the command may still be committed, so the collector decides later.
+ * Commits written data, and discards it only if the commit was certainly refused. A commit with an
+ * unknown outcome may still succeed, so its data is left to garbage collection.
  */
 export async function commitOrDiscard<Result>(
   data: CommittedData,
@@ -104,7 +104,6 @@ export async function commitOrDiscard<Result>(
 
 /** True when a commit that failed with this error will never take effect. */
 export function isCertainRefusal(error: unknown): boolean {
-  // An S3Error is a definite rejection: a permission was revoked, or a quota is used up.
   return (
     error instanceof S3Error ||
     hasCode(

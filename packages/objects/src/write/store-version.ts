@@ -16,7 +16,6 @@ import { commitVersion, refuseEarlyAt } from './commit-version';
 import { commitOrDiscard, storeContent } from './store-content';
 import type { ContentSource } from './store-content';
 
-/** The content type of a version whose writer names none. */
 export const DEFAULT_CONTENT_TYPE = 'binary/octet-stream';
 
 /** The attributes and encryption that a writer requests for a new version or upload. */
@@ -31,7 +30,7 @@ export interface VersionIntent extends NewVersion {
   readonly source: ContentSource;
   readonly algorithm: ChecksumAlgorithm | null;
   readonly precondition: WritePrecondition | null;
-  /** Called after the early checks, before the first byte is read. */
+  /** Called after the precondition and quota checks, before the body is read. */
   readonly onPrepared?: (attributes: VersionAttributes) => Promise<void> | undefined;
 }
 

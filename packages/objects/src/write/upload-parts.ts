@@ -69,12 +69,12 @@ function otherEncryption(): Error {
   );
 }
 
-/** True if each part arrives as ciphertext, with its own declared plaintext digests. */
+/** True if the sender supplies each part already encrypted, along with its plaintext's digests. */
 function hasCiphertextParts(upload: UploadRecord): boolean {
   return isCiphertext(upload) && upload.whole?.streams === undefined;
 }
 
-/** True for the upload of a replica that arrives encrypted with SSE-C, without its key. */
+/** True if the upload replicates an SSE-C object as ciphertext, since we lack the client's key. */
 export function isCiphertext({ encryption }: UploadRecord): boolean {
   return encryption?.sourceBucketId !== undefined;
 }

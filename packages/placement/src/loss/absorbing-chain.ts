@@ -2,7 +2,7 @@ import { addTo, assert, sumOf } from '@azimuth/common';
 
 /** A continuous-time Markov chain with absorbing states. State 0 is the initial state. */
 export interface AbsorbingChain<Cause> {
-  /** For each state, the rates to other states. */
+  /** `rates[i].get(j)` is the Markov chain's transition rate from state i to state j. */
   readonly rates: readonly ReadonlyMap<number, number>[];
   /** For each state, the transition rates into the absorbing states, by cause. */
   readonly endings: readonly ReadonlyMap<Cause, number>[];
@@ -17,8 +17,8 @@ export interface AbsorbingChain<Cause> {
 export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const rates = chain.rates.map((row) => new Map(row));
   const endings = chain.endings.map((row) => new Map(row));
-  // `weights[i]` divided by state i's total exit rate is the mean time from entering state i to
-  // entering another state that has not been eliminated yet.
+  // `weights[i]` divided by state i's total exit rate is the mean time spent from entering state i
+  // until reaching another of the states that the loop below has not yet removed.
   const weights = chain.rates.map(() => 1);
   for (let out = rates.length - 1; out > 0; out -= 1) {
     const outRates = rates[out] as Map<number, number>;
@@ -43,7 +43,7 @@ export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   return {
     /** Mean time to absorption, in the time unit of the rates; infinite if it cannot happen. */
     meanTime: weight / sumOf(ends.values()),
-    /** Rate at which the Markov chain ends, by cause. The rates sum to 1 / `meanTime`. */
+    /** The Markov chain's absorption rate for each cause. The rates sum to 1 / `meanTime`. */
     rateByCause: new Map([...ends].map(([cause, rate]) => [cause, rate / weight])),
   };
 }

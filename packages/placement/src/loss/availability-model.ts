@@ -31,10 +31,9 @@ const SECONDS_PER_YEAR = 365.25 * 86_400;
  * Computes the fractions of time without service exactly, for independent outages of zones and
  * nodes: 1e-5 means an availability of 99.999 %.
  *
- * Reads need k shards and a majority of voters. Writes need two live failure domains and a
- * majority, because the reduced profile goes down to two copies. Strict writes need enough live
- * nodes for a group of the full profile. An object in only one of several zones can be written
- * while any zone is live, and strictly while some zone has enough live nodes for its group.
+ * Every request needs a Raft majority. Reads also need k shards. Ordinary writes need two live
+ * failure domains, as they can fall back to two copies. Strict writes never fall back, so they need
+ * live nodes for all k + m shards. Single-zone objects can be written to any live zone.
  */
 export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) {
   const { profile, shardsPerZone, votersPerZone, nodesPerZone, disksPerNode } = layout;
@@ -61,7 +60,7 @@ export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) 
       );
   return {
     readsDown: reads + failovers * rates.readFailoverSeconds,
-    /** Fraction of time without writes, for buckets that allow a reduced profile in outages. */
+    /** Fraction of time that writes fail in buckets that accept reduced redundancy. */
     writesDown: writes + failovers * rates.writeFailoverSeconds,
     /** Fraction of time that writes fail in buckets that refuse reduced redundancy. */
     strictWritesDown: strict + failovers * rates.writeFailoverSeconds,
@@ -73,7 +72,7 @@ export function isInOneZone({ shardsPerZone }: Pick<ServiceLayout, 'shardsPerZon
   return shardsPerZone.length > 1 && shardsPerZone.filter((shards) => shards > 0).length === 1;
 }
 
-/** True if `nodes` nodes can hold all shards: at most m each, unless the zone has one node. */
+/** True if `nodes` nodes can hold all k + m shards: at most m each, except in a one-node zone. */
 function fitsInZone(
   { profile, nodesPerZone, disksPerNode }: ServiceLayout,
   nodes: number,
@@ -103,8 +102,8 @@ function zoneOutcomes(amounts: Chances, voters: number, rates: OutageRates): Out
 }
 
 /**
- * Probability that too few voters, or too few shards or nodes (`amount`), are up across all zones.
- * It sums the failing outcomes, because 1 - P(success) would lose floating-point precision.
+ * Probability that fewer than `needed.voters` Raft voters, or `needed.amount` shards or nodes, are
+ * up. It sums the failing outcomes, because 1 - P(success) would lose floating-point precision.
  */
 function missProbability(
   zones: readonly (readonly Outcome[])[],

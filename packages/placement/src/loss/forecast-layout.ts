@@ -45,7 +45,7 @@ export interface OperatingConditions {
   /** Time until an outage counts as a loss. */
   readonly detectHours: number;
   readonly objectBytes: number;
-  /** Placement groups of the profile; null for as many as the planner opens. */
+  /** The number of placement groups; null for as many as a real cluster would create. */
   readonly groups: number | null;
 }
 
@@ -69,7 +69,7 @@ export function layoutProblem(profile: Profile, hardware: Hardware): LayoutProbl
   return null;
 }
 
-/** Forecasts a profile's durability, availability and cost. Requires no {@link layoutProblem}. */
+/** Forecasts a profile's durability, availability and cost. The profile must fit the hardware. */
 export function forecastLayout(
   profile: Profile,
   hardware: Hardware,
@@ -80,8 +80,8 @@ export function forecastLayout(
 }
 
 /**
- * Returns the widest profile that one zone's nodes allow for one-zone objects, given the cluster's
- * profile `normal`. Null when they must span zones like all others. See `planOneZone`.
+ * Returns the widest erasure profile for ONEZONE_IA objects that fits the nodes of one zone, given
+ * the cluster's profile `normal`. Null if they must be stored like other objects.
  */
 export function profileInOneZone(normal: Profile, hardware: Hardware): Profile | null {
   const { zones, nodesPerZone, disksPerNode } = hardware;
@@ -153,7 +153,7 @@ function forecastPlaced(
   };
 }
 
-/** Minimum number of placement groups of each kind in a cluster. */
+/** Lower bound on the number of placement groups that the forecast assumes. */
 const GROUPS_MIN = 12;
 const HOURS_PER_YEAR = 365.25 * 24;
 const READ_FAILOVER_SECONDS = 5;
@@ -272,8 +272,8 @@ function outageRates(conditions: OperatingConditions, rates: LossRates): OutageR
 }
 
 /**
- * Bytes between zones for each byte that is stored, read or rebuilt. Assumes that the gateway and
- * the new shard are in the first zone, which has the most shards.
+ * Returns the cross-zone bytes per byte stored, read or rebuilt. Assumes that reads and rebuilds
+ * happen in the zone that has the most shards.
  */
 function crossZoneTraffic(
   { profile, shardsPerZone }: ObjectLayout,
@@ -298,11 +298,11 @@ function crossZoneTraffic(
     write,
     /** Cross-zone bytes per byte read. Reads use data shards, or a local replica if any. */
     read: k === 1 && !isOneZone ? Math.max(0, 1 - (k + m) / zones) : 1 - 1 / zones,
-    /** Cross-zone bytes per rebuilt byte when the k source shards are fetched individually. */
+    /** Cross-zone bytes per rebuilt byte when one node reads all k source shards itself. */
     rebuild: foreign,
-    /** Cross-zone bytes per rebuilt byte when each zone sends one partial sum. */
+    /** Cross-zone bytes per rebuilt byte if each zone first combines its source shards into one. */
     rebuildWithPartialSums: zonesNeeded,
-    /** Expected cross-zone bytes per year to rebuild failed disks and nodes with partial sums. */
+    /** Expected cross-zone bytes per year to rebuild failed disks and nodes. */
     rebuildBytesPerYear: lostDisksPerYear * diskBytes * fill * zonesNeeded,
   };
 }

@@ -34,7 +34,7 @@ export interface LossRates {
   readonly repairs: number;
   /** Rate per year (1 / mean duration) at which an entire lost zone is rebuilt elsewhere. */
   readonly zoneRebuilds: number;
-  /** Detection and repair of a corrupt page: 1 / mean time, which is half of a scrub period. */
+  /** Rate per year at which a corrupt page is found and repaired: 1 / (half a scrub period). */
   readonly rotRepairs: number;
 }
 
@@ -44,10 +44,9 @@ export type LossCause = 'disks' | 'zone outage' | 'rot' | 'zone loss' | 'zone lo
 const STATES_MAX = 4_000;
 
 /**
- * Computes the loss probability of an object or, with no corruption rate, of a placement group.
- * Similar zones are interchangeable, so a Markov state is the sorted list of zones, each with its
- * lost and corrupt shards, and whether it is gone. The object is lost when more than m shards are
- * bad. `rateByCause` has losses per year, and `lossPerYear` is a probability.
+ * Computes the risk that an object loses more than m shards, with a Markov chain over each zone's
+ * lost and corrupt shards. To model a whole placement group, set the corruption rate to 0.
+ * `rateByCause` has losses per year, and `lossPerYear` is a probability.
  *
  * @throws StoreError INVALID_ARGUMENT for a layout with too many states.
  */
@@ -155,7 +154,7 @@ function* zoneTransitions(
   const intact = shards - lost - corrupt;
   yield [rates.diskFailures * intact, withLost(zone, 1, 0), 'disk'];
   yield [rates.diskFailures * corrupt, withLost(zone, 0, 1), 'disk'];
-  // A lost node takes up to `shardsPerNode` shards with it. Assume the worst: intact ones first.
+  // A node holds up to `shardsPerNode` shards. At worst, it loses intact rather than corrupt ones.
   const nodes = Math.ceil((intact + corrupt) / shardsPerNode);
   const fromIntact = Math.min(shardsPerNode, intact);
   const fromCorrupt = Math.min(shardsPerNode - fromIntact, corrupt);

@@ -10,9 +10,9 @@ interface Known {
 }
 
 /**
- * The configurations in a log. The last one is in force, committed or not. A configuration takes
- * effect when it is appended, and loses it when it is truncated (thesis, 4.1; pitfall 15). So this
- * class follows every change of the log, and nothing else may set a node's configuration.
+ * The membership configurations in a Raft log. The last one is in force, committed or not, and
+ * truncating it restores the one before (Raft thesis, 4.1; docs/raft-pitfalls.md, 15). So this
+ * class must see every change of the log, and nothing else may set a node's configuration.
  */
 export class ConfigurationLog {
   /** The log's configurations, ascending by index. The first is in force at the log's start. */

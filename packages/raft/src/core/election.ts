@@ -37,7 +37,7 @@ export function campaign(state: RaftState, kind: 'PreVote' | 'RequestVote' | 'tr
       leadershipTransfer: kind === 'transfer',
     });
   }
-  // The node's own vote is queued like the other votes. It counts once it is durable (pitfall 5).
+  // Send our own vote to ourselves, so that it counts only once durable (docs/raft-pitfalls.md, 5).
   state.ready.messagesAfterSync.push({
     type: isPreVote ? 'PreVoteResponse' : 'RequestVoteResponse',
     from: state.id,
@@ -112,8 +112,8 @@ export function hasLiveLeader(state: RaftState): boolean {
 }
 
 /**
- * Returns the leader to redirect clients to; null unless it was heard from recently. A damaged node
- * or a learner never campaigns, so it keeps a dead leader's id until it hears from a new one.
+ * Returns the leader to redirect clients to; null unless it was heard from recently. `leaderId`
+ * alone is not enough: a node that never campaigns, such as a learner, keeps a dead leader's id.
  */
 export function leaderToName(state: RaftState): NodeId | null {
   return state.role === 'leader' || hasLiveLeader(state) ? state.leaderId : null;
@@ -121,8 +121,8 @@ export function leaderToName(state: RaftState): NodeId | null {
 
 /** CheckQuorum (thesis, 6.2): a leader that has lost contact with its quorum steps down. */
 export function checkQuorum(state: RaftState): void {
-  // A rejoining node responds but counts in no quorum. If it counted here, this node could continue
-  // to lead without being able to commit.
+  // Ignore nodes that are catching up after losing their disk. They cannot help commit, so counting
+  // them could keep a leader in office that can commit nothing.
   const isActive = (id: NodeId): boolean =>
     id === state.id || (state.progress.get(id)?.isRecentlyActive === true && isCounted(state, id));
   if (!isQuorum(state.configuration, isActive)) {

@@ -157,7 +157,7 @@ export class LogView {
     this.append(entries.slice(conflict));
   }
 
-  /** The largest index ≤ `index` whose term is ≤ `term`. Two logs may still agree up to there. */
+  /** The largest index ≤ `index` whose term is ≤ `term`. Skips conflicts after a failed append. */
   lastIndexAtOrBelowTerm(index: LogIndex, term: Term): LogIndex {
     let candidate = Math.min(index, this.lastIndex);
     while (candidate > this.snapshotIndex) {
@@ -194,9 +194,9 @@ export class LogView {
   }
 
   /**
-   * The entries that {@link takeUnstable} returned are durable up to `index`. Entries that were
-   * replaced during the write do not count, even with equal terms, because the write contained the
-   * old entries (pitfall 12).
+   * Marks the entries from {@link takeUnstable} as durable up to `index`. Entries that were
+   * replaced during the write stay unstable, because the disk got the old ones
+   * (docs/raft-pitfalls.md, 12).
    */
   written(index: LogIndex): void {
     const to = Math.min(index, this.#writingTo);

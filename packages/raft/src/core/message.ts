@@ -4,7 +4,7 @@ export type Term = number;
 export type LogIndex = number;
 export type NodeId = string;
 
-/** Index and term name an entry in the log of every replica (paper, Log Matching Property). */
+/** Identifies a log entry. Entries with equal index and term are identical on all replicas. */
 export interface LogPosition {
   readonly term: Term;
   readonly index: LogIndex;
@@ -72,7 +72,7 @@ export interface AppendEntriesResponse extends Envelope {
 export interface Heartbeat extends Envelope {
   readonly type: 'Heartbeat';
   readonly leaderCommit: LogIndex;
-  /** The leader's last index. A follower that lost entries is repaired once it reaches this. */
+  /** The leader's last index. A follower that lost entries must reach it before it votes again. */
   readonly lastLogIndex: LogIndex;
   /** The latest ReadIndex round. The response repeats this number. */
   readonly readContext: number;

@@ -18,7 +18,7 @@ interface Inflight {
 export class Progress {
   readonly #config: RaftConfig;
   state: ProgressState = 'probe';
-  /** The highest index known to be durable on the follower. Never a guess (pitfall 13). */
+  /** The highest index that the follower has confirmed as durable (docs/raft-pitfalls.md, 13). */
   matchIndex: LogIndex = 0;
   nextIndex: LogIndex;
   /** The follower was heard from in this CheckQuorum round. */
@@ -31,9 +31,9 @@ export class Progress {
   applyLag = 0;
   /** In state `snapshot`: the last index of the snapshot that is being sent. */
   snapshotIndex: LogIndex = 0;
-  /** The nonce of a follower that rejoined after disk loss, else 0. See `readmission.ts`. */
+  /** Identifies the follower's attempt to rejoin after losing its disk; 0 if there is none. */
   rejoinNonce = 0;
-  /** After disk loss, the follower counts in quorums once the others have committed this index. */
+  /** A follower that lost its disk is left out of quorums until the others commit this index. */
   readmitIndex: LogIndex = 0;
   #isProbeSent = false;
   #inflight: Inflight[] = [];
@@ -87,7 +87,7 @@ export class Progress {
     return isNew;
   }
 
-  /** Handles a rejected append after `rejectedIndex`. Returns false if the rejection is stale. */
+  /** Handles a rejected append, whose prevLogIndex was `rejectedIndex`. False if it is stale. */
   rejected(rejectedIndex: LogIndex, lastPossibleMatch: LogIndex): boolean {
     if (this.state === 'snapshot') return false;
     // The follower acknowledged this entry before. So this is an old message, or the follower lost
@@ -104,14 +104,14 @@ export class Progress {
     return true;
   }
 
-  /** Resets the progress of a follower that lost acknowledged entries (pitfall 9). */
+  /** Resets a follower's progress after it lost acknowledged entries (raft-pitfalls.md, 9). */
   forget(lastPossibleMatch: LogIndex): void {
     this.matchIndex = 0;
     this.becomeProbe();
     this.nextIndex = lastPossibleMatch + 1;
   }
 
-  /** Records a heartbeat response. Allows one more append, so lost ones cannot stall forever. */
+  /** Records a heartbeat response. Unblocks sending, in case the in-flight appends were lost. */
   heard(): void {
     this.isRecentlyActive = true;
     this.#isProbeSent = false;
@@ -121,7 +121,7 @@ export class Progress {
     }
   }
 
-  /** The follower was heard from in this CheckQuorum round or in the previous one. */
+  /** True if the follower has responded since the leader's second-to-last quorum check. */
   get isAlive(): boolean {
     return this.isRecentlyActive || this.wasRecentlyActive;
   }

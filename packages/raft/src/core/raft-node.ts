@@ -160,8 +160,9 @@ export class RaftNode {
     const state = this.#state;
     state.electionElapsedTicks += 1;
     if (state.role !== 'leader') {
-      // Reset the election timer only when campaigning. Otherwise a learner unaware of its
-      // promotion would always believe that its leader is alive, and refuse a vote that is needed.
+      // Let the timer run on if we may not campaign. A reset looks like recent contact with a
+      // leader, which makes a node refuse votes. A learner unaware of its promotion could then
+      // block every election.
       const isOver = state.electionElapsedTicks >= state.randomizedElectionTimeoutTicks;
       if (isOver && mayCampaign(state)) {
         state.electionElapsedTicks = 0;
@@ -269,7 +270,7 @@ export class RaftNode {
     this.#state.shortage = shortage;
   }
 
-  /** The disk pressure of a quorum (`quorumShortage`) on the leader; the local one elsewhere. */
+  /** How short of disk space this node is (0: not at all) or, on a leader, its best-off quorum. */
   get shortage(): number {
     return this.role === 'leader' ? quorumShortage(this.#state) : this.#state.shortage;
   }

@@ -25,7 +25,7 @@ export interface RaftState {
   readonly random: Random;
   readonly log: LogView;
   readonly ready: ReadyQueue;
-  /** The latest configuration in the log. Only changes of the log change it (pitfall 15). */
+  /** The latest membership in the log, committed or not (docs/raft-pitfalls.md, 15). */
   readonly configuration: Configuration;
 
   currentTerm: Term;
@@ -40,7 +40,7 @@ export interface RaftState {
   rejoinNonce: number;
   /** Local disk pressure, set by the driver: 0 is ample free space, and higher is worse. */
   shortage: number;
-  /** The minimum log position that a candidate needs for our vote. Set by the driver at startup. */
+  /** A candidate's log must reach this to get our vote, in case our own log has lost entries. */
   voteFloor: LogPosition;
 
   role: Role;
@@ -60,13 +60,13 @@ export interface RaftState {
   settledConfigurationIndex: LogIndex | null;
   lastReadContext: number;
   pendingReads: PendingRead[];
-  /** The other voters that confirmed the last read round. Empty: not known yet. */
+  /** The other voters that acknowledged the last ReadIndex heartbeat; empty if not known yet. */
   readQuorum: readonly NodeId[];
 
   lastApplied: LogIndex;
 }
 
-/** Range of rejoin nonces. Two startups of a node practically never draw the same one. */
+/** Upper bound of the random id with which a node asks to rejoin Raft after losing its disk. */
 const REJOIN_NONCE_MAX = 2 ** 47;
 
 export interface RaftStateOptions {
@@ -129,16 +129,16 @@ export function isPromotable(state: RaftState): boolean {
   return isVoterForNow(state) && !isDamaged(state) && state.log.pendingSnapshot === null;
 }
 
-/** True if the node could lead, and its own log is new enough to get its vote (`voteFloor`). */
+/** True if the node could lead, and its log reaches `voteFloor`, its minimum for any candidate. */
 export function mayCampaign(state: RaftState): boolean {
   const { lastTerm: term, lastIndex: index } = state.log;
   return isPromotable(state) && isAtLeast({ term, index }, state.voteFloor);
 }
 
 /**
- * True for a voter, including one whose removal is logged but not known to be committed. The
- * remaining voters may lack that entry and need this node's vote, so perhaps only this node can
- * win. It does not count its own vote (thesis, 4.2.2).
+ * True for a voter, even one whose removal is logged but not known to be committed. It must still
+ * campaign: voters that lack the removal entry may need its vote, which their shorter logs cannot
+ * get. It then does not count its own vote (Raft thesis, 4.2.2).
  */
 function isVoterForNow({ id, log, configuration }: RaftState): boolean {
   if (isVoter(configuration, id)) return true;

@@ -7,10 +7,10 @@ import { broadcastHeartbeat, isCounted, sendHeartbeat } from './replication';
 export type ReadRefusal = 'not-leader' | 'overloaded';
 
 /**
- * Starts a ReadIndex round (thesis, section 6.4) and returns its context. The read must see every
- * entry that was committed before now. A new leader may not know the latest commit index yet. But
- * its own no-op comes after all those entries (pitfall 2). So the read waits for the later of the
- * two indexes.
+ * Starts a ReadIndex round (Raft thesis, section 6.4) and returns its id. The read must see every
+ * entry committed so far. A new leader's commit index may lag, but the no-op that starts its term
+ * follows all those entries. So the read waits for both the commit index and that no-op (pitfall 2
+ * in docs/raft-pitfalls.md).
  */
 export function startRead(state: RaftState): number | ReadRefusal {
   if (state.role !== 'leader') return 'not-leader';
@@ -28,8 +28,8 @@ export function startRead(state: RaftState): number | ReadRefusal {
 }
 
 /**
- * Sends ReadIndex heartbeats only to the quorum that confirmed the last round, if any, to save CPU.
- * If a member of it is unresponsive, the next regular heartbeat to all members finds a new quorum.
+ * Sends ReadIndex heartbeats. To save CPU, they go only to the members that confirmed the last
+ * read, if those form a quorum. If one has failed, the next regular heartbeat finds a new quorum.
  */
 function requestConfirmation(state: RaftState): void {
   const { configuration, id: self, readQuorum } = state;
@@ -41,8 +41,8 @@ function requestConfirmation(state: RaftState): void {
 }
 
 /**
- * Counts a heartbeat response towards the ReadIndex rounds up to its `readContext`. It may predate
- * later rounds, and so cannot confirm those (pitfall 4).
+ * Counts a heartbeat response towards the reads that began before that heartbeat was sent. For
+ * later reads it does not prove that we still lead (docs/raft-pitfalls.md, pitfall 4).
  */
 export function confirmLeadership(state: RaftState, response: HeartbeatResponse): void {
   if (state.pendingReads.length === 0 || !isCounted(state, response.from)) return;

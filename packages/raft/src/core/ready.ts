@@ -1,6 +1,6 @@
 import type { ConfigurationRecord, Entry, LogIndex, Message, NodeId, Term } from './message';
 
-/** The state that must survive a crash, besides the log (paper, figure 2). */
+/** The state that must survive a crash, besides the log (Raft paper, figure 2). */
 export interface HardState {
   readonly currentTerm: Term;
   readonly votedFor: NodeId | null;

@@ -32,10 +32,10 @@ export type MembershipRefusal =
 const BEHIND_MAX = 1_024;
 
 /**
- * Leader: begins the change to `target` and returns the index of its log entry.
+ * Leader: begins the membership change to `target` and returns the index of its log entry.
  *
- * M1 Every change of voters uses a joint phase, even a change of one node. Then a majority of the
- *    old set and a majority of the new set can never make different decisions (pitfall 14).
+ * M1 Every change of voters uses joint consensus, even a change of one node. Then majorities of the
+ *    old and the new set can never decide differently (pitfall 14 in docs/raft-pitfalls.md).
  * M2 Only one change runs at a time. The first change of a term waits until an entry of that term
  *    is committed. So no uncommitted change of an earlier leader can reappear (Ongaro, 2015).
  * M3 A new voter must already have the log. Otherwise two nodes with empty logs could form a quorum
@@ -116,7 +116,7 @@ export function settleConfiguration(state: RaftState): void {
   if (state.settledConfigurationIndex === index) return;
   if (index > log.commitIndex || log.commitIndex < state.termStartIndex) return;
   state.settledConfigurationIndex = index;
-  // Tell removed nodes that their removal is committed. It is their last message (pitfall 16).
+  // Send removed nodes a last heartbeat, so they learn that their removal committed (pitfall 16).
   const members = membersOf(state.configuration);
   for (const id of state.progress.keys()) {
     if (id !== state.id && !members.has(id)) sendHeartbeat(state, id);

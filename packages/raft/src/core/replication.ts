@@ -31,9 +31,9 @@ export function appendAsLeader(state: RaftState, data: readonly Uint8Array[]): L
 }
 
 /**
- * Leader: keeps a {@link Progress} for every node that receives the log. These are the members, and
- * the nodes that an uncommitted change removes, so that they learn of their removal (pitfall 16).
- * The leader is always included, even while it manages its own removal (thesis, 4.2.2).
+ * Leader: keeps a {@link Progress} for each member. Nodes whose removal is uncommitted keep theirs,
+ * so that they learn of it (docs/raft-pitfalls.md, pitfall 16). The leader is always included, even
+ * while it manages its own removal (Raft thesis, 4.2.2).
  */
 export function followMembers(state: RaftState): void {
   const { log, config, progress } = state;
@@ -150,8 +150,8 @@ export function isAlive(state: RaftState, id: NodeId): boolean {
 }
 
 /**
- * Leader: returns the lowest disk pressure that a quorum of live members does not exceed. Proposals
- * are refused when a majority lacks free space, but not when only a minority does.
+ * Leader: returns the disk space shortage (0 is none, higher is worse) of the best-off quorum of
+ * live members. So a minority with full disks does not cause proposals to be refused.
  */
 export function quorumShortage(state: RaftState): number {
   const { id: self, progress, configuration } = state;
@@ -202,7 +202,7 @@ export function ownEntriesWritten(state: RaftState, index: LogIndex): void {
 export function handleAppendEntries(state: RaftState, request: AppendEntries): void {
   const { log } = state;
   if (request.prevLogIndex < log.commitIndex) {
-    // The request is stale. Report a match up to our commit index: the leader has those entries.
+    // The request starts within our committed entries. Any leader has those, so report a match.
     state.agreedIndex = Math.max(state.agreedIndex, log.commitIndex);
     respondToAppend(state, request.from, { success: true, matchIndex: log.commitIndex });
     return;
@@ -230,7 +230,7 @@ interface AppendOutcome {
   readonly conflictIndex?: LogIndex;
 }
 
-/** Queues an append response. It promises durability, so it waits for the sync (pitfall 6). */
+/** Queues an append response, to be sent after the log is synced (docs/raft-pitfalls.md, 6). */
 export function respondToAppend(state: RaftState, to: NodeId, outcome: AppendOutcome): void {
   const conflictIndex = outcome.conflictIndex ?? 0;
   state.ready.messagesAfterSync.push({
@@ -281,8 +281,8 @@ export function handleHeartbeat(state: RaftState, heartbeat: Heartbeat): void {
 }
 
 /**
- * Marks the log as damaged when a heartbeat's commit index is beyond its end. That index covers
- * only entries that we acknowledged, so recovery must have dropped one as a torn write (pitfall 9).
+ * Marks the log as damaged when a heartbeat's commit index is beyond its end. The leader caps that
+ * index at what we acknowledged, so we must have lost entries (docs/raft-pitfalls.md, 9).
  */
 function noteLoss(state: RaftState, heartbeat: Heartbeat): void {
   state.repairIndex = heartbeat.lastLogIndex;
@@ -301,7 +301,7 @@ function takeReadmission(state: RaftState, heartbeat: Heartbeat): void {
   state.repairTerm = heartbeat.term;
 }
 
-/** Lets a node that lost entries vote again, once it has durably refetched up to `repairIndex`. */
+/** Lets a node that lost log entries vote again, once it has refetched and persisted them. */
 export function finishRepair(state: RaftState): void {
   if (!isDamaged(state) || state.rejoinNonce !== 0) return;
   if (state.repairTerm !== state.currentTerm) return;

@@ -9,7 +9,7 @@ export function handleInstallSnapshot(state: RaftState, request: InstallSnapshot
   const { log } = state;
   const { lastIncludedIndex: index, lastIncludedTerm: term } = request;
   if (index <= log.commitIndex) {
-    // The snapshot is older than our committed state. Installing it would go back (pitfall 24).
+    // Installing this old snapshot would undo commits (docs/raft-pitfalls.md, pitfall 24).
     respondToAppend(state, request.from, { success: true, matchIndex: log.commitIndex });
     return;
   }

@@ -60,9 +60,8 @@ function adoptsTerm(message: Message): boolean {
 }
 
 /**
- * Responds to a message with an old term. An old leader must learn the new term to step down, and
- * an old pre-candidate must learn it to stop. Without a response, a node with a larger term and a
- * shorter log would keep the group without a leader (pitfall 18).
+ * Tells a leader or pre-candidate with an old term our newer one, so that it steps down. Otherwise
+ * elections could deadlock: we ignore its old term, and it rejects our shorter log (pitfall 18).
  */
 function rejectStaleTerm(state: RaftState, message: Message): void {
   if (isFromLeader(message)) respondToAppend(state, message.from, { success: false });

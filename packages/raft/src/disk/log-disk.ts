@@ -11,7 +11,7 @@ interface LogDiskOptions {
 }
 
 /**
- * The flat directory of the log, of the values or of snapshots in a {@link FileSystem}.
+ * A flat directory of a metadata node's files, such as its Raft log or its snapshots.
  *
  * An operation without free space fails with DISK_FULL. Its data was not written, or only in part,
  * and the caller may write it again later. A sync fails with DISK_FENCED, never with DISK_FULL.
@@ -36,8 +36,8 @@ export class LogDisk {
     options?: LogDiskOptions,
   ): Promise<LogDisk> {
     const created = await files.mkdir(directory, { recursive: true });
-    // Sync each new directory's parent (pitfall 7). Always do so for the last two path components,
-    // which a killed process may have created without syncing.
+    // A new directory is durable only once its parent is synced. Treat `directory` and its parent
+    // as new even if they exist: a killed process may have created them without syncing.
     const topLength = Math.min(created?.length ?? Infinity, dirname(directory).length);
     for (let at = directory; at.length >= topLength && at !== dirname(at); at = dirname(at)) {
       await syncDirectoryAt(files, dirname(at));

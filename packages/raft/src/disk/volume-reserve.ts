@@ -8,7 +8,7 @@ export interface Volume {
   space(): Promise<{ readonly capacityBytes: number; readonly freeBytes: number }>;
   /** Grows the ballast file towards `sizeBytes`, by at most `limitBytes`. Returns its size. */
   hold(sizeBytes: number, limitBytes: number): number;
-  /** Frees up to `sizeBytes` of the ballast file that reserves disk space. Returns its size. */
+  /** Shrinks the file that reserves disk space by up to `sizeBytes`. Returns the new file size. */
   release(sizeBytes: number): number;
 }
 
@@ -23,25 +23,25 @@ export interface VolumeReserveOptions {
 }
 
 const POLL_MS = 250;
-/** With this much spare space, the volume cannot fill up between two slow polls. */
+/** With this much free space, it is enough to measure the volume every `SLOW_POLL_MS`. */
 const SLOW_POLL_FREE_BYTES = 16 * 1024 ** 3;
 const SLOW_POLL_MS = 2_000;
 const SHARE_MAX = 1 / 4;
 /** The ballast file, which reserves disk space, regrows in this many steps, one per poll. */
 const STEPS = 16;
-/** Hysteresis: the level returns to `ample` only at this multiple of the required free space. */
+/** Hysteresis: a low-space state ends only at this multiple of the required free space. */
 const MARGIN = 1.25;
-/** Below this much free space a volume counts as full, so whatever was filling it has stopped. */
+/** Below this much free space, a volume counts as full. */
 const FULL_BYTES = 1024 * 1024;
 
 /**
  * Reserves space on the volume of a metadata node for work that must always continue: votes,
  * deletions, and the snapshots and compactions that free space after deletions.
  *
- * V1 A ballast file holds the space, so it is kept whichever process fills the volume.
+ * V1 A ballast file occupies the space, so that no other process can take it.
  * V2 Work that adds data is refused before the reserved space is used.
- * V3 Nothing is released while the volume fills fast. The cause is then another process's copy or
- *    download, which would use it all up, but which fails once the volume is full.
+ * V3 The ballast does not shrink while the volume fills fast. Another process is then writing in
+ *    bulk and would take the freed space too, so we wait for it to fail on the full volume.
  */
 export class VolumeReserve {
   readonly #options: VolumeReserveOptions;
@@ -71,12 +71,12 @@ export class VolumeReserve {
     return this.#level;
   }
 
-  /** True if `sizeBytes` can be written without taking the space that essential writes need. */
+  /** True if writing `sizeBytes` leaves enough space for Raft votes, deletions and compactions. */
   hasSpaceFor(sizeBytes: number): boolean {
     return this.#space.freeBytes - sizeBytes >= this.#workBytes / 2;
   }
 
-  /** Bytes that can still be written before the volume's space level drops below `ample`. */
+  /** Bytes that can still be written before the volume is so full that new data is refused. */
   get unneededBytes(): number {
     return this.#level === 'ample' ? this.#space.freeBytes - this.#neededBytes : 0;
   }
@@ -110,7 +110,7 @@ export class VolumeReserve {
     }
   }
 
-  /** Measures free space, and shrinks or regrows the ballast file to match. */
+  /** Measures free space. Shrinks the space-reserving ballast file if low, or else regrows it. */
   async poll(): Promise<void> {
     const { logger } = this.#options;
     const freeBytesBefore = this.#space.freeBytes;
@@ -154,17 +154,17 @@ export class VolumeReserve {
     return this.#heldBytes < this.#reserveBytes || freeBytes < neededBytes ? 'short' : 'ample';
   }
 
-  /** The free space, besides the ballast file, below which new data is refused (V2). */
+  /** New data is refused when the volume has less free space than this (V2). */
   get #neededBytes(): number {
     return this.#reserveBytes + this.#options.snapshotBytes();
   }
 
-  /** The free space that writes need between polls. Below it, the ballast file shrinks. */
+  /** Free space kept for ongoing writes. Below it, the file that reserves spare space shrinks. */
   get #workBytes(): number {
     return this.#reserveBytes / 2;
   }
 
-  /** The free space that the ballast file may grow into. */
+  /** How many more bytes may be preallocated as the volume's emergency reserve. */
   get #spareBytes(): number {
     return Math.max(0, this.#space.freeBytes - this.#workBytes * MARGIN);
   }

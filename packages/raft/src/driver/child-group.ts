@@ -16,9 +16,9 @@ const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConf
 export interface ChildSeed {
   readonly manifest: SnapshotManifest;
   readonly files: readonly KeptFile[];
-  /** The voters' WAL ids at the split. A voter with an unlisted id has since lost its disk. */
+  /** The ids of the voters' WALs when the Raft group split. A voter's id changes on disk loss. */
   readonly incarnations: readonly string[];
-  /** Entries that follow the snapshot in the log of the child. See {@link recoveryEntries}. */
+  /** The new Raft group's first log entries after the snapshot. See {@link recoveryEntries}. */
   readonly entries: readonly Entry[];
 }
 
@@ -36,7 +36,7 @@ export function firstWriteOf(
   { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
 ): GroupWrite {
   const { index, term, configuration } = snapshot ?? EMPTY;
-  // A previously dropped replica has left a term and a vote, which still bind this node.
+  // Keep the term and vote of any earlier replica on this node, so that it cannot vote twice.
   const before = isKnownLog ? INITIAL_HARD_STATE : log.hardState();
   const currentTerm = entries.at(-1)?.term ?? term;
   const hardState =

@@ -1,8 +1,8 @@
 import type { NodeId } from '../core/message';
 
 /**
- * Ticks after which a silent peer stops being suspected. Normal timeouts apply by then, and waiting
- * for a message would not work: a peer that returns as a follower sends none to other followers.
+ * Ticks after which a silent peer is no longer presumed dead; Raft's own timeouts apply by then.
+ * Suspicion must expire, because a peer that returns as a follower sends other followers nothing.
  */
 export const SUSPICION_TICKS = 20;
 const LATE_SHARE = 0.6;

@@ -32,15 +32,15 @@ export interface GroupRecoveryOptions {
   /** Receives reports of corruption that is being repaired. */
   readonly onFinding?: (finding: Finding) => void;
   /**
-   * Checks whether the other voters have all entries of a group that may be committed, up to
-   * `tail`. If they do not, the driver keeps the log of a group that is marked for rebuild.
-   * Default: they always have them.
+   * Checks whether the other voters have every possibly committed entry of our log, which ends at
+   * `tail`. Only then may the driver discard a corrupt replica's log to rebuild it from them.
+   * Default: always true.
    */
   readonly isHeldByOthers?: (
     group: string,
     tail: { readonly index: LogIndex; readonly term: Term },
   ) => Promise<boolean>;
-  /** Called before the replica of a group is dropped, so that the owner can keep a copy. */
+  /** Called before a Raft group's local replica is discarded, so that its files can be saved. */
   readonly beforeForget?: () => void;
 }
 
@@ -71,11 +71,12 @@ export class GroupRecovery {
     const log = this.#log.group(group.name);
     if (isMarkedForRebuild) await this.#forgetMarked(group);
     const { wasCleanShutdown, isStateSuspected = false } = this.#options;
-    // Check for a lost snapshot first, so that a sole voter throws before its state is reset.
+    // Check for a lost snapshot before the state machine is reset below. A sole voter has no peer
+    // to recover from, so it must fail here with its state untouched.
     if (!wasCleanShutdown && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
       await this.#forget(group, new StoreError('STATE_CORRUPT', { snapshot: 'none' }));
     }
-    // A state machine that is empty after a clean shutdown was discarded as corrupt.
+    // Empty state after a clean shutdown was deleted as corrupt, so verify the snapshot fully too.
     const isSuspected =
       isStateSuspected || (wasCleanShutdown && group.stateMachine.lastApplied() === 0);
     await this.#keepOrResetState(group, log);
@@ -119,8 +120,8 @@ export class GroupRecovery {
     const snapshot = store.newest;
     const isOlder = snapshot !== null && snapshot.index < log.snapshotIndex();
     if (snapshot !== null && !isOlder && log.term(snapshot.index) !== snapshot.term) {
-      // The snapshot is ahead of the log, after log corruption or a crash before it was recorded.
-      // It covers only committed entries, so it replaces the log like a snapshot from a leader.
+      // Corruption or a crash has left the log behind the snapshot. A snapshot covers only
+      // committed entries, so it can safely replace the log, as in InstallSnapshot.
       assert(snapshot.index > log.snapshotIndex(), 'the snapshot belongs to another log');
       const { index, term, configuration } = snapshot;
       await this.#writeStart(name, { index, term, configuration });
@@ -141,8 +142,8 @@ export class GroupRecovery {
   }
 
   /**
-   * Verifies a snapshot before it replaces a corrupt state: the two share hard-linked files. A sole
-   * voter cannot fetch another snapshot, so it skips this and relies on per-record checksums.
+   * Verifies a snapshot before it replaces a corrupt store, whose bad files it may share through
+   * hard links. Skipped on a sole voter, which has no peer to fetch a better snapshot from.
    */
   async #requireIntactFiles({ name, store }: Group, snapshot: SnapshotManifest): Promise<void> {
     if (isMajority(this.#options.nodeId, await this.#lastConfiguration(name))) return;
@@ -158,7 +159,7 @@ export class GroupRecovery {
     return configurationRecord(new LogView(log, log.snapshotIndex(), start).configuration);
   }
 
-  /** Makes sure that the start of the log has a configuration, and returns it. */
+  /** Returns the Raft membership at the log's start. If there is none, writes the initial one. */
   async #recordStart(group: string, log: GroupLog): Promise<ConfigurationRecord> {
     const configuration = log.snapshotConfiguration() ?? this.#initialConfiguration();
     if (log.snapshotConfiguration() === null) {
@@ -179,8 +180,8 @@ export class GroupRecovery {
   }
 
   /**
-   * Drops the log, the snapshots and the state of a group that has no readable snapshot. The group
-   * then behaves as if its disk were lost: it abstains, and a leader sends everything again.
+   * Drops the log, snapshots and state of a Raft group that has no readable snapshot. As after a
+   * disk loss, this replica then abstains from elections, and the leader sends it everything again.
    *
    * @throws StoreError STATE_CORRUPT when there is no other voter to fetch the group from
    */
@@ -196,7 +197,7 @@ export class GroupRecovery {
     }
     this.#options.logger.error({ group: name, error: reason }, 'rebuilding a group from its peers');
     this.#options.beforeForget?.();
-    // For crash safety, remove the log first, then the snapshot files, then the state.
+    // Drop the log first: that keeps this replica from voting, even if we crash before the rest.
     await this.#log.forget(name, record);
     await store.sweep(Infinity);
     await store.setCorrupt(false);
@@ -205,9 +206,8 @@ export class GroupRecovery {
   }
 
   /**
-   * True if the other voters have all entries that rebuilding this replica would drop. An
-   * acknowledged entry may exist only here and on one other node. The rebuild then waits for the
-   * others to catch up.
+   * True if the other voters have all entries that rebuilding this replica would drop. Until they
+   * do, a rebuild could leave an acknowledged entry with a single copy.
    */
   async #isHeldByOthers(name: string): Promise<boolean> {
     const { isHeldByOthers, logger } = this.#options;

@@ -33,7 +33,7 @@ type Compaction =
   /** The snapshot is saved. The next WAL write truncates the log's prefix up to `logStart`. */
   | { readonly kind: 'cutting'; readonly logStart: SnapshotMark };
 
-/** How many entries before its snapshot a Raft log compaction retains, from most to fewest. */
+/** What log compaction keeps: recent entries and those followers need, only the latter, or none. */
 const CUTS = ['keep-trailing', 'keep-needed', 'keep-nothing'] as const;
 type Cut = (typeof CUTS)[number];
 
@@ -45,7 +45,7 @@ interface PinRequest {
 
 const NO_COMPACTION: Compaction = { kind: 'none' };
 const FULL_RETRY_MS = 1_000;
-/** Minimum time between leadership transfers, so that two corrupt replicas do not ping-pong. */
+/** A corrupt leader hands over leadership. This pause keeps two corrupt ones from ping-ponging. */
 const HAND_OVER_PAUSE_MS = 10_000;
 /** Maximum entries retained for lagging members. Each takes about 100 bytes of memory. */
 const KEPT_ENTRIES_MAX = 5_000_000;
@@ -73,17 +73,17 @@ export class GroupSnapshots {
   #compaction: Compaction = NO_COMPACTION;
   /** How much log a requested compaction should keep; null if none was requested. */
   #requested: Cut | null = null;
-  /** Forces a new snapshot even without new entries, because the state's files have changed. */
+  /** Forces a new snapshot even if no entry was applied since the last one. */
   #isRenewalDue = false;
   /** The index up to which the log will be compacted once no lagging follower needs it. */
   #deferredStart: LogIndex | null = null;
-  /** Members that will need a snapshot anyway, so no log is kept until they respond. */
+  /** Members that log compaction no longer waits for. They will catch up from a snapshot. */
   readonly #givenUp = new Set<NodeId>();
   #retryMs = 0;
   #pinRequests: PinRequest[] = [];
   /** Ids of corrupt snapshot files that no new snapshot has replaced yet. */
   readonly #corruptIds = new Set<string>();
-  /** Monotonic time of the next attempt to step down or re-verify after finding a corrupt file. */
+  /** Earliest monotonic time for the next attempt to handle a corrupt snapshot file. */
   #containmentDueMs = 0;
 
   constructor(group: SnapshotOwner, { host, node, log, store }: GroupParts) {
@@ -94,11 +94,11 @@ export class GroupSnapshots {
     this.#store = store;
     this.#reclaimer = new SpaceReclaimer(group.stateMachine);
     if (store.newest !== null) this.#setNewest(store.newest);
-    // If the snapshot at the log's start is lost, take a new one: recovery and followers need it.
+    // No snapshot covers the compacted log entries. Take one, as recovery and followers need it.
     if ((store.newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
   }
 
-  /** Requests a log compaction. Of several pending requests, the most aggressive `cut` wins. */
+  /** Requests a log compaction. Of several pending requests, the one that keeps least wins. */
   request(cut: Cut): void {
     if (this.#requested === null || CUTS.indexOf(cut) > CUTS.indexOf(this.#requested)) {
       this.#requested = cut;
@@ -240,19 +240,19 @@ export class GroupSnapshots {
   /** Schedules log compaction up to the snapshot at `index`. `cut` says which entries to keep. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
-    // Remove at least half of the entries. Otherwise the log would grow with each snapshot.
+    // Keep some entries for lagging followers, but at most half, so that the log really shrinks.
     const trailing = Math.min(this.#host.trailingEntries, Math.floor((index - first) / 2));
     const wanted = cut === 'keep-trailing' ? index - trailing : index;
     const start = cut === 'keep-nothing' ? wanted : Math.min(wanted, this.#neededIndex());
     this.#deferredStart = start < wanted ? wanted : null;
-    // A snapshot from the leader may have replaced the log meanwhile.
+    // Skip if the log already starts there or later, as after a snapshot from the leader.
     const logStart = start > first ? this.#markAt(start) : null;
     if (logStart === null) return;
     this.#compaction = { kind: 'cutting', logStart };
     this.#host.wake();
   }
 
-  /** The lowest match index of the members for which log is retained, to spare them a snapshot. */
+  /** How far the log can be compacted while keeping what followers need to catch up. */
   #neededIndex(): LogIndex {
     if (this.#log.lastIndex() - this.#log.snapshotIndex() > KEPT_ENTRIES_MAX) return Infinity;
     const { members } = this.#node.membership();
@@ -277,7 +277,7 @@ export class GroupSnapshots {
 
   /** The driver calls this once the log durably starts at `start`. */
   logStarted(start: SnapshotMark): void {
-    // End the compaction only if `start` is its own, and not that of a snapshot from the leader.
+    // Installing a leader's snapshot also moves the log start, but does not finish our compaction.
     if (this.logStart === start) this.#compaction = NO_COMPACTION;
   }
 
@@ -293,7 +293,7 @@ export class GroupSnapshots {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
         const chunk = await this.#store.read(file, offset);
-        // Checksum a file that is read in order, so that this node notices its own corruption.
+        // Only sequential reads can be checked against the file's CRC, so return others unchecked.
         if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
         const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
         sum = { fileId, offset: offset + chunk.length, checksum };
@@ -342,7 +342,7 @@ export class GroupSnapshots {
       this.#report('manifest');
       this.#renew('keep-trailing');
     }
-    // Do not pin the snapshot: a slow scrub would retain all tables compacted away meanwhile.
+    // Do not pin the snapshot: this loop is slow, and obsolete SSTables could not be deleted.
     for (const file of manifest.files) {
       if (this.#isInUse(file)) await this.verifyFile(file, throttle);
     }
@@ -368,9 +368,9 @@ export class GroupSnapshots {
   }
 
   /**
-   * Handles a corrupt snapshot file. With three or more voters, this replica gives up leadership
-   * until `IntegrityGuard` rebuilds it. It keeps its log and vote, in case a peer has lost its own.
-   * With fewer voters, it keeps running if all its records are intact.
+   * Handles a corrupt snapshot file. With three or more voters, it only hands over leadership;
+   * `IntegrityGuard` rebuilds this replica later. Dropping the log now could lose committed entries
+   * if a peer has lost its log too. With fewer voters, it keeps running if all records are intact.
    */
   #containCorruption(): void {
     const node = this.#node;
@@ -399,15 +399,15 @@ export class GroupSnapshots {
     }
   }
 
-  /** Fails the node, unless the state was closed or replaced, which explains any error. */
+  /** Fails the node, except when errors are expected: after close or during a snapshot install. */
   #failUnlessReplaced(error: unknown): void {
     if (this.#node.snapshotToInstall === null && !this.#group.isClosed) this.#host.fail(error);
   }
 
   async #replaceCorrupt(file: SnapshotFile): Promise<void> {
     await this.#noteCorruption(file);
-    // Flush first, to retire LevelDB's log file. If that file is the corrupt one, the new snapshot
-    // would otherwise give it a valid checksum.
+    // The corrupt `file` may be LevelDB's live log. Flush to retire that log, or the next snapshot
+    // would include the corrupt bytes under a fresh, valid checksum.
     await this.#group.stateMachine.flush?.();
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');

@@ -6,7 +6,7 @@ import type { RaftNode } from '../core/raft-node';
 import type { MembershipRefusal } from '../core/reconfigure';
 import type { Waiting } from './pending-reads';
 
-/** The reasons for refusals that are only temporary. */
+/** Error messages for membership changes that are refused for now, but can be retried. */
 const REASONS: Readonly<Partial<Record<MembershipRefusal, string>>> = {
   transferring: 'leadership is being transferred',
   pending: 'another change is not done',

@@ -48,9 +48,9 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
     /** Whether to host a split-off Raft group when this node missed the split. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
-     * Opens a Raft group's state machine, which the driver's owner must close. `crashedLogStart` is
-     * the log's start index, given after a crash: state that a snapshot will replace may be
-     * emptied.
+     * Opens a Raft group's state machine; the driver does not close it. After a crash,
+     * `crashedLogStart` is the log's start index. If a snapshot reaches that index, `open` may
+     * discard the stored state, because the driver rebuilds it from that snapshot and the log.
      */
     readonly open: (group: string, crashedLogStart?: number) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;
@@ -73,7 +73,7 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly quiesceAfterMs?: number | undefined;
   /** A peer that misses its heartbeats for this long is suspected. Default: `SILENCE_MS`. */
   readonly silenceMs?: number;
-  /** Called when the suspicion of a peer begins and ends. */
+  /** Called when the failure detector starts or stops suspecting that a peer is down. */
   readonly onSuspicion?: (peer: NodeId, isSuspected: boolean) => void;
   /** Filters incoming Raft messages: returns false to drop one. */
   readonly admits?: (group: string, node: RaftNode, message: Message) => boolean;
@@ -96,7 +96,7 @@ const TICKS_PER_CHECKPOINT = 5;
 const FULL_RETRY_MS = 100;
 export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
 export const KEPT_LOG_BYTES = 1024 * 1024 * 1024;
-/** Multiplies `keptLogBytes` for a member that is catching up, so its transfer is not wasted. */
+/** While a follower is catching up, the retained log may grow to this many times `keptLogBytes`. */
 const CATCH_UP_FACTOR = 8;
 /** Default Raft log size limit, as a multiple of the log growth between two snapshots. */
 const LOG_SNAPSHOTS_MAX = 6;
@@ -116,7 +116,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #ticker: Ticker;
   /** Per Raft group, even one not opened yet: the least log position that earns our vote. */
   readonly #floors = new Map<string, LogPosition>();
-  /** Raft groups that exist or once existed on this node. Replaying a split skips creating them. */
+  /** Raft groups created or deleted on this node, which a replayed split must not create again. */
   readonly #children = new Set<string>();
   /** Queued WAL writes from outside the Ready loop. The WAL takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
@@ -189,8 +189,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Returns the node that tells idle peers to resume fast ticks: the leader of `root`, which is
-   * connected to all. Null without a leader; undefined (no relay needed) if `root` has no learners.
+   * Returns the node that relays wake-ups to idle peers: the root Raft group's leader, or null if
+   * unknown. Undefined if all nodes are voters of that group, and so need no relay.
    */
   #hub(): NodeId | null | undefined {
     const root = this.#groups.get('root')?.node;
@@ -204,17 +204,16 @@ export class MetadataDriver implements TransportReceiver {
     return this.#storage?.incarnation ?? '';
   }
 
-  /** The space that compactions may need, because snapshots pin the replaced files. */
+  /** Extra disk space that LSM compaction may need, as Raft snapshots pin its input files. */
   get snapshotBytes(): number {
     if (!this.isRunning) return 0;
     return sumOf(Array.from(this.#groups.values(), ({ snapshots }) => snapshots.rewrittenBytes));
   }
 
   /**
-   * Opens the log, brings the state machines into agreement with it, and starts the transport.
+   * Opens the log, recovers the state machines from it, and starts the transport.
    *
-   * @throws StoreError STATE_CORRUPT, LOG_CORRUPT when the disk cannot be trusted with this
-   *   identity.
+   * @throws StoreError STATE_CORRUPT, LOG_CORRUPT if this node cannot safely resume from its disk
    */
   async start(): Promise<void> {
     assert(this.#state === 'new', 'a driver starts once');
@@ -234,7 +233,7 @@ export class MetadataDriver implements TransportReceiver {
     const recovery = new GroupRecovery(this.#options, wal);
     const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
-    // Open the initial Raft groups and all in the WAL, which has each one's configuration.
+    // Open the initial Raft groups, and every other group that has records in the WAL.
     for (const name of new Set([...(children?.initial ?? []), ...wal.groups()])) {
       if (this.#groups.has(name) || wal.isDropped(name)) continue;
       const logStart = this.#options.wasCleanShutdown ? undefined : wal.group(name).snapshotIndex();
@@ -283,7 +282,7 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Stops a replica at once, and drops its log. The owner then deletes its state and its snapshots.
+   * Stops a replica at once and drops its log. The caller must delete its state and snapshots.
    *
    * @throws StoreError UNAVAILABLE when the driver stops first
    */
@@ -395,9 +394,7 @@ export class MetadataDriver implements TransportReceiver {
     }
   }
 
-  /**
-   * Starts early elections once peers can reach this node. Peers with a leader refuse pre-votes.
-   */
+  /** Campaigns ahead of the election timeout. PreVote keeps this from deposing a live leader. */
   seekLeaders(): void {
     for (const group of this.#groups.values()) this.#campaignEarly(group, null);
   }
@@ -460,8 +457,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Creates and starts a replica. To survive a crash, it writes the snapshot, then the log, and
-   * then the state machine.
+   * Creates and starts a replica of a Raft group. Its snapshot and then its log are written before
+   * its state machine, which can be rebuilt from those two after a crash.
    */
   async #addChild(wal: Wal, name: string, seed: ChildSeed | null): Promise<void> {
     const { openSnapshotDisk, random, disk, logger } = this.#options;
@@ -474,7 +471,7 @@ export class MetadataDriver implements TransportReceiver {
     await this.#enqueueWrite(() =>
       wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
     );
-    // The new Raft group is durable, so the group that it split from may resume applying entries.
+    // A splitting Raft group stops applying entries until the new group is durable. Resume it.
     this.#children.add(name);
     this.#wake();
     const recovery = new GroupRecovery(
@@ -497,7 +494,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#campaignEarly(group, null);
   }
 
-  /** Queues a WAL write between batches. @throws StoreError UNAVAILABLE if the driver stops */
+  /** Runs `write` between the regular WAL appends. @throws StoreError UNAVAILABLE once stopped */
   #enqueueWrite(write: () => Promise<void>): Promise<void> {
     const run = (): Promise<void> =>
       this.isRunning ? write() : Promise.reject(new StoreError('UNAVAILABLE'));
@@ -525,7 +522,7 @@ export class MetadataDriver implements TransportReceiver {
       hardState: log.hardState(),
       lastApplied: group.stateMachine.lastApplied(),
     });
-    // Ignore errors after close: dropping a replica deletes files under its transfers and scrubs.
+    // Ignore errors after close: a dropped replica's files may be deleted while still being read.
     const fail = (error: unknown): void => (group.isClosed ? undefined : this.#fail(error));
     group.run({ ...parts, host: { ...parts.host, fail }, node }, skipped);
     this.setVoteFloor(group.name, this.#floors.get(group.name) ?? NO_FLOOR);

@@ -10,7 +10,7 @@ interface Waiting {
   readonly onApplied: ((index: LogIndex) => void) | undefined;
 }
 
-/** Proposals that await their result. Those of one driver iteration become one append. */
+/** Raft proposals that await their result. Queued ones are appended to the log as one batch. */
 export class PendingProposals {
   #queue: Waiting[] = [];
   readonly #inFlight = new Map<LogIndex, Waiting & { readonly term: Term }>();

@@ -16,9 +16,7 @@ interface Round {
   readonly cancelTimeout: () => void;
 }
 
-/**
- * Linearizable reads. One confirmation round runs at a time, for all reads that arrived before it.
- */
+/** Batches linearizable reads. Those that arrive during a ReadIndex round wait for the next. */
 export class PendingReads {
   #queue: Waiting[] = [];
   #round: Round | null = null;

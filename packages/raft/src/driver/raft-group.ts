@@ -43,7 +43,7 @@ interface Running extends GroupParts {
 
 interface Halt {
   readonly entry: FailedEntry;
-  /** How far the log was searched for an operator's command to skip the entry that failed. */
+  /** How far the log was searched for an operator's command to skip the unappliable `entry`. */
   searchedIndex: LogIndex;
 }
 
@@ -55,8 +55,8 @@ interface Halt {
  * H2 Only a later committed entry, which an operator asks for, makes it skip that entry.
  * H3 A replica that has applied an entry which the others skip halts too. `IntegrityGuard` rebuilds
  *    a replica that has halted while a majority went on.
- * C1 No entry after a split is applied before this node has a durable replica of the child. So the
- *    parent can always be cloned again after a crash.
+ * C1 A split creates a new group from a copy of this group's state. No later entry is applied until
+ *    that copy is durable, so that the same copy can be made again after a crash.
  */
 export class DriverGroup implements RaftGroup, SnapshotOwner {
   readonly name: string;
@@ -68,10 +68,10 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   #running: Running | null = null;
   #knownStatus: RaftGroupStatus = IDLE_STATUS;
   #applying: Promise<void> | null = null;
-  /** A tick found committed entries. Apply them now, however few they are. */
+  /** Followers batch committed entries until the next tick. True once that tick has come. */
   #isApplyOverdue = false;
   #halt: Halt | null = null;
-  /** The running creation of a split child's replica, if any. Never rejects. */
+  /** Pending while the local replica of a newly split-off Raft group is created. Never rejects. */
   #addingChild: Promise<void> | null = null;
   #isClosed = false;
 
@@ -296,7 +296,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return this.#addingChild !== null || this.#missingChild() !== undefined;
   }
 
-  /** Starts creating the replica of a split's child (C1). Must not run during an apply. */
+  /** Starts creating our replica of a split-off Raft group (C1). Must not run during an apply. */
   #addMissingChild(): void {
     const child = this.#missingChild();
     if (child === undefined || this.#addingChild !== null || this.#isClosed) return;
@@ -311,7 +311,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   async #addChild({ name, start }: ChildGroup): Promise<void> {
     const { host, node, log, store } = this.#require();
-    // If a snapshot took us past the split, we cannot clone its state, so start the child empty.
+    // The new group needs our state as of the split. If we are past that, its replica starts empty.
     if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
     let pin: SnapshotPin;
     try {
@@ -378,7 +378,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   /**
    * True if committed entries should be applied now. A leader applies at once, because a client
-   * waits. A follower batches them to save writes, but not many: they would delay it as leader.
+   * waits. A follower saves writes with batches, kept small so that it can take over quickly.
    */
   #areEntriesDue(): boolean {
     const { node } = this.#require();
@@ -425,7 +425,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     }
   }
 
-  /** Returns the entry to apply. Membership changes, skips and skipped entries become no-ops. */
+  /** Returns the entry to apply, or a no-op if it is internal to Raft or marked to be skipped. */
   #commandOf(entry: Entry): Entry {
     const isCommand = !isConfigurationEntry(entry.data) && decodeSkip(entry) === null;
     return isCommand && !this.#require().skipped.has(entry)
@@ -433,14 +433,17 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       : { ...entry, data: NO_COMMAND };
   }
 
-  /** Persists the skip commands in `entries`. Returns the first whose target is applied (H3). */
+  /**
+   * Persists the commands in `entries` that tell all replicas to skip an earlier entry. Returns a
+   * failure if this replica has already applied such an entry, and so has diverged (H3).
+   */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
     for (const entry of entries) {
       const target = decodeSkip(entry);
       if (target === null || skipped.has(target)) continue;
       const isApplied = target.index <= this.stateMachine.lastApplied();
-      // A sole voter ignores a request to skip an entry it has applied: no other voter can diverge.
+      // It is too late to skip an applied entry, but a sole voter has no peer to diverge from.
       if (isApplied && isMajority(node.id, node.membership().configuration)) continue;
       await skipped.add(target);
       if (!isApplied) continue;

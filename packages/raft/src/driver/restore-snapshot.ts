@@ -5,9 +5,9 @@ import type { SnapshotStore } from '../snapshot/snapshot-store';
 import type { StateMachine } from './state-machine';
 
 /**
- * Replaces the state of a group by a snapshot.
+ * Replaces the state of a Raft group by a snapshot.
  *
- * @throws StoreError STATE_CORRUPT, also when its files do not have the index of its manifest
+ * @throws StoreError STATE_CORRUPT, also if the restored state is not at the manifest's log index
  */
 export async function restoreSnapshot(
   stateMachine: StateMachine,

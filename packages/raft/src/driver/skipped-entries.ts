@@ -6,12 +6,12 @@ import { createMark } from './rebuild-marks';
 const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
 const MARK = /^skipped-(.+)-\d+-\d+$/;
 
-/** The log entry that tells every replica to skip an earlier one. */
+/** Encodes an operator's order that no replica may apply the log entry at the given position. */
 export function encodeSkip({ index, term }: LogPosition): Buffer {
   return Buffer.from(`\0skip ${index} ${term}`);
 }
 
-/** Returns the entry that `entry` says to skip; null for any other kind of entry. */
+/** The inverse of `encodeSkip`. Returns null for any other log entry. */
 export function decodeSkip({ data }: Entry): LogPosition | null {
   const match = data[0] === 0 ? SKIP_ENTRY.exec(Buffer.from(data).toString()) : null;
   return match === null ? null : { index: Number(match[1]), term: Number(match[2]) };
@@ -42,7 +42,7 @@ export class SkippedEntries {
     return this.#marks.size > 0 && this.#marks.has(this.#markOf(entry));
   }
 
-  /** Durably records that `entry` is skipped. */
+  /** Durably records an operator's decision that the state machine must not apply `entry`. */
   async add(entry: LogPosition): Promise<void> {
     const mark = this.#markOf(entry);
     await createMark(this.#disk, mark);

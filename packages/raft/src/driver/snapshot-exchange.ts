@@ -139,7 +139,7 @@ export class SnapshotExchange {
     this.#snapshots.counts.receivedBytes += piece?.data.length ?? 0;
     const wanted = await incoming.step(piece);
     if (!incoming.isComplete) return { state: 'receiving', wanted };
-    // Do not publish if the log caught up meanwhile: a local snapshot may have the same name.
+    // Drop the received snapshot if our log caught up: it could collide with one taken locally.
     if (index > this.#node.status().commitIndex) await this.#store.publish(incoming.manifest);
     this.#setIncoming(null);
     return this.#handOver(request, incoming.manifest);

@@ -6,9 +6,9 @@ const PAUSE_MS = 10_000;
 const PAUSE_FACTOR = 10;
 
 /**
- * Frees the disk space of deleted records while a volume is low on space: the state machine
- * compacts, then a new snapshot releases the old files. Normally both wait until there is more to
- * free, which never happens while writes are refused.
+ * Frees the space of deleted records on a nearly full volume, by forcing a compaction and then a
+ * snapshot, which releases the old files. Normally further writes trigger both, but a full volume
+ * refuses writes.
  */
 export class SpaceReclaimer {
   readonly #machine: StateMachine;
@@ -21,14 +21,14 @@ export class SpaceReclaimer {
     this.#machine = machine;
   }
 
-  /** True if it is time to free space again, and entries were applied since the last pass began. */
+  /** True if it is time to reclaim space, and entries were applied since reclaiming last began. */
   isDue(nowMs: number): boolean {
     return nowMs >= this.#nextMs && this.#machine.lastApplied() > this.#doneIndex;
   }
 
-  /** Runs one reclaim step. Returns true when the round is done and a snapshot should follow. */
+  /** Lets the state machine free some disk space. True when it is done: take a snapshot then. */
   async work(nowMs: number): Promise<boolean> {
-    // Calls stop while the volume has enough free space. After such a gap, start a new round.
+    // Forget an unfinished attempt after a long gap between calls: its start time is outdated.
     if (nowMs > this.#nextMs + PAUSE_MS) this.#round = null;
     const round = (this.#round ??= { startedMs: nowMs, index: this.#machine.lastApplied() });
     this.#nextMs = nowMs + STEP_MS;

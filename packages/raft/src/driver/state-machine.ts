@@ -15,11 +15,11 @@ export interface CommittedEntry {
 /** A group that has split off another. */
 export interface ChildGroup {
   readonly name: string;
-  /** The split point in the parent's log; null if the parent has split again since. */
+  /** Where this Raft group split off its parent group; null if the parent has split again since. */
   readonly start: {
     /** The new Raft group starts with its parent group's state as of this log index. */
     readonly index: LogIndex;
-    /** The ids of the voters' logs at the split. A node with another id has lost its disk since. */
+    /** The voters' log directory ids when the group split. A replaced disk gets a new id. */
     readonly incarnations: readonly string[];
   } | null;
 }
@@ -35,8 +35,8 @@ export interface StateMachine {
    * Applies `entries`, which directly follow `lastApplied`, and returns their results in order. A
    * refused command is a result, not an exception. Stops after an entry that splits the Raft group.
    *
-   * @param onResult may get a result before the state is written. The entry is durable in the log,
-   *   and later reads wait for `lastApplied`. A read already in progress may miss the entry.
+   * @param onResult may get a result before the state is written. Replying that early is safe: the
+   *   entry is durable in the log, and reads that start afterwards wait until it is applied.
    * @throws ApplyError halts this replica of the group. Any other exception stops the node.
    */
   apply(entries: readonly CommittedEntry[], onResult?: ResultListener): Promise<readonly unknown[]>;
@@ -123,10 +123,9 @@ export interface RaftGroup {
   /** The entry at which this replica has halted; null while it applies entries. */
   failedEntry(): FailedEntry | null;
   /**
-   * Makes every replica skip the entry at which this one has halted. Does nothing when the entry
-   * was skipped before.
+   * Makes every replica skip the log entry that this replica failed to apply. Idempotent.
    *
-   * @throws StoreError PRECONDITION_FAILED: this replica has not halted there; as `propose`
+   * @throws StoreError PRECONDITION_FAILED if it is not stuck at `entry`; any error of `propose`
    */
   skipEntry(entry: Pick<FailedEntry, 'index' | 'term'>): Promise<void>;
   /**
@@ -142,7 +141,7 @@ export interface RaftGroup {
   leader(): NodeId | null;
   /** True when the entry at `index` was in the log at startup, so it is applied again. */
   isReplayed(index: LogIndex): boolean;
-  /** Returns the free space level: of a quorum on the leader, of the local volume elsewhere. */
+  /** Returns how much disk space is free locally or, on the leader, on the best-off quorum. */
   spaceLevel(): SpaceLevel;
   /** Calls `callback` when role, term or leader changes. Returns an unsubscribe function. */
   onLeadershipChange(callback: (status: RaftGroupStatus) => void): () => void;

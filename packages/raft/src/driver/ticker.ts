@@ -5,19 +5,19 @@ import type { NodeId } from '../core/message';
 
 /** How long a cluster stays active after its last request, change or fault, before it quiesces. */
 export const QUIESCE_AFTER_MS = 3_000;
-/** Maximum wake-up calls that a node sends to its peers per `quiesceAfterMs`. */
+/** How many times per `quiesceAfterMs` a node may tell its peers to stay out of idle mode. */
 const WAKES_PER_ACTIVE_PERIOD = 3;
-/** When a quiesced peer's message is overdue. It sends one every `BEAT_MS`. */
+/** Silence after which an idle peer, which sends a heartbeat every `BEAT_MS`, is overdue. */
 const OVERDUE_MS = BEAT_MS + 200;
 
 export interface TickerOptions {
   readonly clock: Clock;
   readonly tickMs: number;
-  /** Idle time before the node quiesces. With Infinity it never does, and wakes no peers. */
+  /** Idle time after which the node slows its Raft ticks and heartbeats. Infinity disables this. */
   readonly quiesceAfterMs: number;
-  /** Runs one Raft tick. `isHeartbeatDue` is true while quiesced, and once after waking. */
+  /** Advances Raft by one tick or, if `isHeartbeatDue`, by a whole heartbeat interval. */
   readonly tick: (isHeartbeatDue: boolean) => void;
-  /** False while an election, a repair or a missing peer needs quick ticks. */
+  /** False while Raft needs the full tick rate, such as during an election. */
   readonly isSettled: () => boolean;
   /** The peers that should send heartbeats to this node, or respond to its heartbeats. */
   readonly expectedPeers: () => Iterable<NodeId>;
@@ -25,13 +25,13 @@ export interface TickerOptions {
 }
 
 /**
- * Drives Raft's clock. An active node ticks every `tickMs`, a quiesced one every `BEAT_MS`. Raft's
- * safety does not depend on time, so a wrong rate can only delay or cause an election.
+ * Drives Raft's clock. An active node ticks every `tickMs`, an idle (quiesced) one every `BEAT_MS`.
+ * Raft's safety does not depend on time, so a wrong rate can only delay or cause an election.
  *
- * Q1 A node with local activity wakes all its peers, which stay active equally long. So an active
- *    follower has an active leader. A woken node wakes nobody, so the cluster quiesces again. With
- *    many nodes, a node wakes only the leader of `root`, which wakes all.
- * Q2 A quiesced node suspects nobody. An overdue message makes it active.
+ * Q1 Local activity keeps a node and all its peers active for `quiesceAfterMs`, so an active
+ *    follower has an active leader. Being woken is not activity, so the cluster quiesces again.
+ *    With many nodes, a node wakes only the root Raft group's leader, which wakes the rest.
+ * Q2 A quiesced node never times out a peer. If a message is overdue, it first becomes active.
  */
 export class Ticker {
   readonly #options: TickerOptions;
@@ -75,7 +75,7 @@ export class Ticker {
     this.wake();
   }
 
-  /** Called on the root leader when a peer reports activity, to keep all nodes from quiescing. */
+  /** Forwards a peer's wake-up call to all nodes. Only the root Raft group's leader does this. */
   relay(): void {
     this.#isRelayDue = true;
     this.unquiesce();
@@ -112,7 +112,7 @@ export class Ticker {
     this.#schedule(this.isQuiesced ? untilBeatMs(clock) : tickMs, this.isQuiesced);
   }
 
-  /** Restarts the timer that unquiesces this node if the peer's next message is overdue (Q2). */
+  /** Restarts the timer that ends this node's idle mode if the peer falls silent (Q2). */
   #expect(peer: NodeId): void {
     this.#deadlines.get(peer)?.();
     this.#deadlines.set(

@@ -127,15 +127,15 @@ export class GroupIndex implements GroupLog {
     this.#snapshot = mark;
   }
 
-  /** Empties the log. This replica does not vote until a leader has resent the lost entries. */
+  /** Discards all log entries. The replica does not vote until a leader has resent them. */
   forget(configuration: ConfigurationRecord): void {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
-    // Keep the last known configuration, so that the emptied node cannot act as a quorum alone.
+    // Keep the Raft membership, or this node could take itself for a quorum once its log is empty.
     this.#clear(configuration);
   }
 
-  /** Empties the log of a Raft group that this node has left. No repair is scheduled. */
+  /** Empties the log of a Raft group that this node has left. */
   drop(): void {
     this.#hardState = { ...this.#hardState, repairIndex: 0, isRejoining: false };
     this.isDropped = true;

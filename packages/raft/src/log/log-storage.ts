@@ -20,7 +20,7 @@ export type StartMark = Omit<SnapshotMark, 'configuration'> & {
   readonly configuration: ConfigurationRecord | null;
 };
 
-/** Fills in a missing configuration of `start` from `mark`, if both have the same index. */
+/** Copies the Raft membership from `mark` if `start` has none and is at the same log index. */
 export function withConfiguration(start: StartMark, mark: SnapshotMark): StartMark {
   const isFirst = start.configuration === null && start.index === mark.index;
   return isFirst ? { ...start, configuration: mark.configuration } : start;

@@ -4,9 +4,8 @@ import type { WalSegment } from './wal-segment';
 const PIECE_BYTES = 512 * 1024;
 
 /**
- * Checks a segment up to its current end: magic, checksums and hash chain. The segment may still be
- * in use. `isInUse` is called before each read, because a segment may be deleted during the check.
- * Its file is then closed, and the result is true.
+ * Checks a WAL segment up to its current end: magic, checksums and hash chain. Returns true early
+ * once `isInUse` returns false, which means that the segment was deleted during the check.
  */
 export async function isSegmentIntact(
   segment: WalSegment,
@@ -21,7 +20,7 @@ export async function isSegmentIntact(
     if (!isInUse()) return true;
     if (chain === null) return false;
     const leftBytes = endOffset - offset;
-    // A record may be larger than one piece. Then read the whole rest of the segment.
+    // If the next record does not fit in `PIECE_BYTES`, read the whole rest of the segment.
     const found =
       followChain(file.read(offset, Math.min(PIECE_BYTES, leftBytes)), chain) ??
       followChain(file.read(offset, leftBytes), chain);

@@ -35,7 +35,7 @@ export interface NodeState {
 
 export const STATE_FILE_NAME = 'raft-state';
 const NEW_FILE_NAME = 'raft-state.new';
-/** Format version of the state file and WAL segments. Stored here, where a checksum covers it. */
+/** Format version of both the state file and the WAL segments. Only the state file records it. */
 const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;
@@ -45,9 +45,9 @@ const COPIES = 2;
 const VERSION_BYTES = COPY_BYTES * COPIES;
 
 /**
- * Stores the terms and votes in one small file, with two versions and two copies of each. A save
- * overwrites the older version, so an interrupted save leaves the newer one intact. The second copy
- * protects against a corrupt sector: the node never falls back to a vote that it has replaced.
+ * Stores Raft terms and votes in one small file. Saves alternate between two areas, so a torn write
+ * leaves the previous state intact. Each area holds its state twice, so that one corrupt sector
+ * cannot make the node fall back to an outdated vote.
  */
 export class StateStorage {
   readonly #file: LogFile;
@@ -104,8 +104,9 @@ export class StateStorage {
   }
 
   /**
-   * Makes the state loaded at startup durable, as it may be only in the page cache. The file holds
-   * two versions; this overwrites the loaded one, because the older may be the only durable one.
+   * Makes the state loaded at startup durable, as it may be only in the page cache. Saves alternate
+   * between two areas of the file. This one rewrites the area that was loaded, because the other
+   * may hold the only durable state.
    */
   saveAgain(state: NodeState): Promise<void> {
     return this.#write(this.#sequence, state);
@@ -118,7 +119,8 @@ export class StateStorage {
       await this.#file.write(offset + index * COPY_BYTES, copy);
     }
     await this.#file.sync();
-    // Advance only after the sync, so that a retry cannot overwrite the last good version.
+    // Writes alternate between two file areas, chosen by `sequence`. Advance it only after the
+    // sync, so that retrying a failed write cannot overwrite the area with the last good state.
     this.#sequence = sequence;
   }
 

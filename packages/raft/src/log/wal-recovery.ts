@@ -13,12 +13,9 @@ import {
 } from './wal-segment';
 
 /**
- * The result of reading all segments.
- *
- * - `torn`: the node stopped during the last write. Nothing of it was acknowledged, so it is cut
- *   off.
- * - `damaged`: synced data is missing. It may have been acknowledged, so cutting it off silently
- *   could lose a committed entry (pitfall 9).
+ * The result of reading all WAL segments. `torn`: the node stopped during the last write, which was
+ * never acknowledged and is cut off. `damaged`: synced data is missing, so cutting it off silently
+ * could lose a committed entry (docs/raft-pitfalls.md, section 9).
  */
 export interface WalScan {
   readonly segments: WalSegment[];
@@ -79,10 +76,7 @@ class Scanner {
   #isBatchComplete = true;
   /** True if the current segment's header is invalid or does not chain to the previous segment. */
   #isHeaderBad = false;
-  /**
-   * The records of a batch whose end was not found yet. They count only if the batch is complete,
-   * or if the log is corrupt.
-   */
+  /** Scanned records that wait for the end of their batch before they go to `#visit`. */
   #open: (readonly [WalSegment, FoundRecord])[] = [];
   /** The end of the last complete batch, and the CRC of its last record. */
   #complete = { segmentCount: 0, offset: 0, batch: 0, crc: 0 };
@@ -159,7 +153,8 @@ class Scanner {
   }
 
   #found(segment: WalSegment, record: FoundRecord, bytes: Buffer): void {
-    // Records after a bad header or from a later batch prove that the bad bytes had been synced.
+    // A segment header or batch is synced before the next batch is written. So a later batch proves
+    // that the bad bytes are corruption, not a torn write.
     if (this.#fault !== null && (this.#isHeaderBad || record.batch > this.#fault.batch)) {
       this.#fault.isProven = true;
     }
@@ -169,7 +164,7 @@ class Scanner {
     this.#maxIndex.set(record.group, Math.max(this.#maxIndex.get(record.group) ?? 0, record.index));
     this.#open.push([segment, record]);
     if (!record.isLastOfBatch) return;
-    // Index no batch after unreadable bytes that may be a torn write: it may yet be truncated.
+    // Hold back a batch that follows a possible torn write: the log may be truncated there.
     if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
       this.#lastWrite = bytes.subarray(this.#complete.offset, record.offset + record.sizeBytes);

@@ -63,7 +63,7 @@ export interface WalRecord {
   readonly group: string;
   readonly index: LogIndex;
   readonly term: Term;
-  /** The term of the previous entry. It shows when an entry in between is missing. */
+  /** The term of the entry at `index - 1`. Recovery skips this record if its log disagrees. */
   readonly previousTerm: Term;
   readonly batch: number;
   readonly isLastOfBatch: boolean;

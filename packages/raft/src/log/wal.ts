@@ -27,8 +27,8 @@ export interface WalOptions {
    * The meaning of an empty directory.
    *
    * - `bootstrap`: this is a node of a new cluster.
-   * - `rejoin`: the node lost its disk, with its votes and acknowledgements. It abstains until a
-   *   leader has brought it up to date (pitfall 17).
+   * - `rejoin`: the node lost its disk, with its votes and acknowledgements. It must not vote until
+   *   a leader has brought it up to date (docs/raft-pitfalls.md, pitfall 17).
    * - `join`: a running cluster will add this node.
    */
   readonly whenEmpty: 'bootstrap' | 'rejoin' | 'join';
@@ -37,20 +37,20 @@ export interface WalOptions {
   readonly segmentBytesMax?: number;
   /** Most bytes of recent entries that stay in memory, per group. */
   readonly cacheBytesMax?: number;
-  /** WAL bytes per group above which `groupsToCompact` reports the groups that pin old segments. */
+  /** The WAL asks for compaction once its size exceeds this times the number of Raft groups. */
   readonly groupBytesTarget?: number;
 }
 
 export interface WalOpening {
   readonly wal: Wal;
-  /** `damaged`: acknowledged records are missing. Every group abstains until it is repaired. */
+  /** `damaged`: acknowledged records are missing, so the node must not vote until it has them. */
   readonly condition: 'created' | 'intact' | 'torn' | 'damaged';
 }
 
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 const CACHE_BYTES_MAX = 32 * 1024 * 1024;
 const GROUP_BYTES_TARGET = 24 * 1024 * 1024;
-/** The latest batch number is saved at least this often, so startup detects a truncated WAL. */
+/** How often the state file records the last batch number, so startup detects a truncated WAL. */
 const BATCHES_PER_CHECKPOINT = 256;
 
 /**
@@ -161,8 +161,8 @@ export class Wal {
   }
 
   /**
-   * Returns where a Raft group's log ended when this node last deleted its replica. Votes must
-   * still be refused to shorter logs, such as that of a former member that missed its removal.
+   * Returns where a Raft group's log ended when this node last deleted its replica. The node must
+   * still refuse to vote for a candidate with an older log, which may lack committed entries.
    */
   droppedAt(name: string): LogPosition | undefined {
     return this.#groups.get(name)?.droppedAt;
@@ -201,14 +201,13 @@ export class Wal {
         this.#endWriting('ready');
         throw error;
       }
-      // After a failed fsync, the kernel may mark the lost pages as clean. A retry could then
-      // succeed without the data (pitfall 10). So accept no further writes.
+      // After a failed fsync, the kernel may mark the lost pages as clean, so a retry could succeed
+      // without the data. Accept no further writes (pitfall 10 in docs/raft-pitfalls.md).
       this.#endWriting('fenced');
       throw new StoreError('DISK_FENCED', {}, error);
     }
   }
 
-  /** Leaves the `writing` phase, unless the WAL was closed during the write. */
   #endWriting(next: 'ready' | 'fenced'): void {
     if (this.#phase === 'writing') this.#phase = next;
   }
@@ -239,16 +238,15 @@ export class Wal {
       reasons[0];
     if (reason !== undefined) throw reason;
     if (!isCompacted) return;
-    // Replace a corrupt segment now, so that it can be deleted.
+    // If the active segment is corrupt, start a new one now, so that the old one can be deleted.
     if (this.#isRotationDue) await this.#segmentToWrite();
     await this.#dropSegments();
   }
 
   /**
-   * Drops the log of `group`. A leader must then send everything again. The term and the vote stay,
-   * and so does `configuration`, the last one in the log. The group abstains until it has its old
-   * entries again. Durable when the promise resolves. Do not call this during a write or while the
-   * log is in use.
+   * Durably drops a Raft group's log, but keeps the term, the vote and `configuration`, its latest
+   * membership. This replica then does not vote until a leader has resent the dropped entries. Do
+   * not call this during a write or while the log is in use.
    */
   forget(name: string, configuration: ConfigurationRecord): Promise<void> {
     return this.#empty(() => this.#groupIndex(name).forget(configuration));
@@ -261,8 +259,8 @@ export class Wal {
 
   async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
-      // The dropped records may stay in the WAL and be replayed at startup. That is safe, because
-      // replay skips each record whose previous term does not match the new log.
+      // The group's discarded entries may stay in the WAL files. They cannot come back at startup:
+      // replay skips a record unless the term that it expects before it matches the group's log.
       emptyIndex();
       await this.#saveState();
       await this.#dropSegments();
@@ -315,7 +313,7 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // Skip larger-than-average logs: their size triggers compaction, unless a follower needs them.
+    // Omit groups with larger-than-average logs: their own size already triggers compaction.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -329,7 +327,7 @@ export class Wal {
     }
   }
 
-  /** Closes the files without another write. After a failure, the process may open them again. */
+  /** Closes the files without writing a checkpoint, so that a failed WAL can be reopened. */
   async abandon(): Promise<void> {
     if (this.#phase !== 'closed') await this.#closeFiles();
   }
@@ -425,7 +423,6 @@ export class Wal {
     return next;
   }
 
-  /** Deletes the oldest segments that no group needs. */
   async #dropSegments(): Promise<void> {
     let count = 0;
     while (count < this.#segments.length - 1 && this.#segments[count]?.liveEntries === 0) {
@@ -457,7 +454,7 @@ export class Wal {
       };
     }
     this.#batchesSinceCheckpoint = 0;
-    // Startup reports corruption if the WAL lacks batch `ackedBatch`, so save 0 for an empty WAL.
+    // Startup expects the WAL to contain the batch whose number we save, so save 0 if it is empty.
     if (this.sizeBytes === this.#segments.length * SEGMENT_HEADER_BYTES) this.#batch = 0;
     await this.#state.save({
       epoch: this.#epoch,
@@ -506,7 +503,8 @@ export class Wal {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
     if (group.isDropped) return;
-    // Writing this entry truncated the log after it. Redo that, even if it is now compacted.
+    // Writing an entry discards all entries with a higher index. Repeat that even if the snapshot
+    // now covers this entry, or the discarded ones would reappear.
     if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
     // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
@@ -532,11 +530,11 @@ export class Wal {
     }
   }
 
-  /** Copies the readable entries into a new epoch of segments, leaving the corruption behind. */
+  /** Replaces a corrupt WAL by copying its readable entries into new segment files. */
   async #rewrite(): Promise<void> {
     const old = this.#segments;
     const epoch = this.#epoch + 1;
-    // An earlier attempt may have left files of this epoch.
+    // Remove the files of an earlier, interrupted rewrite.
     for (const name of await this.#disk.list()) {
       if (parseSegmentName(name)?.epoch === epoch) await this.#disk.remove(name);
     }
@@ -558,8 +556,8 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
-      // Give each record its own batch: recovery takes corruption in the last batch for a torn
-      // write.
+      // Recovery drops a corrupt last batch as a torn write. Give each record its own batch, so
+      // that corruption in an earlier record is detected instead.
       this.#batch += 1;
       this.#chain = encodeRecord(
         target,

@@ -13,7 +13,7 @@ export class IncomingSnapshot {
   readonly release: () => void;
   readonly #store: SnapshotStore;
   #completeCount = 0;
-  /** Bytes received of the current file. Null until the store is known to lack that file. */
+  /** Bytes received of the current file. Null until we know that it is not stored already. */
   #receivedBytes: number | null = null;
 
   constructor(store: SnapshotStore, manifest: SnapshotManifest) {
@@ -27,8 +27,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Stores `piece` if it is the requested one. Returns the next position to send, or null to be
-   * called again without data. A call verifies at most one file, so it is short. One at a time.
+   * Stores `piece` if it is the requested one. Returns the next position to send, or null after
+   * finishing a file: then call again with null, until `isComplete`. Calls must not overlap.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */

@@ -45,9 +45,9 @@ type Link = { -readonly [Field in keyof SnapshotFile]: SnapshotFile[Field] };
  * D2 A file is kept while a manifest, a pinned snapshot or the state machine references it.
  * D3 A snapshot checksums only the bytes written since the previous one. That is cheap, and never
  *    gives old, corrupted bytes a fresh checksum.
- * D4 A compaction can copy corruption into new files. So a snapshot verifies the files that the
- *    state machine has dropped since the previous one.
- * D5 A file already named by its id is never written: the state machine may share its inode.
+ * D4 A compaction can copy corruption into new files, where it gets a fresh checksum. So a snapshot
+ *    verifies the compaction inputs: the files that were dropped since the previous snapshot.
+ * D5 A file is never written once it has its final name: the state machine may share its inode.
  */
 export class SnapshotStore {
   readonly #disk: LogDisk;
@@ -55,7 +55,7 @@ export class SnapshotStore {
   /** The published snapshots, oldest first. */
   #manifests: readonly SnapshotManifest[];
   readonly #holds = new Set<{ readonly manifest: SnapshotManifest }>();
-  /** Hard links to the state's current files, keyed by their name in the state. */
+  /** Hard links to the state machine's current files, by original file name. */
   #links = new Map<string, Link>();
   readonly #corruptIds = new Set<string>();
   #isCorrupt = false;
@@ -69,8 +69,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Finds the manifests that can be read, and syncs their names, because their writer may have been
-   * killed before it did. Deletes nothing, so that a transfer can resume.
+   * Loads the readable manifests and fsyncs their directory, as their writer may have crashed
+   * before doing so. Deletes nothing, so that an interrupted snapshot transfer can resume.
    */
   static async open(disk: LogDisk, random: Random): Promise<SnapshotStore> {
     const manifests: SnapshotManifest[] = [];
@@ -122,7 +122,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Begins a snapshot by hard-linking the state machine's new files, while writes are paused. The
+   * Begins a snapshot by hard-linking the state machine's files, while writes are paused. The
    * returned function completes it, and may run alongside writes. One snapshot at a time.
    *
    * @param onCorrupt is awaited for a corrupt file that the state no longer uses (D4); may reject
@@ -150,12 +150,12 @@ export class SnapshotStore {
     }
   }
 
-  /** Forgets which state files are hard-linked, since a replaced state reuses file names. */
+  /** Clears the cache of hard links by file name. A replaced database reuses the names. */
   forgetLinks(): void {
     this.#links = new Map();
   }
 
-  /** Makes the next snapshot link and checksum this file afresh, after a checksum mismatch. */
+  /** Marks a snapshot file as corrupt, so that the next snapshot does not reuse it. */
   distrust(id: string): void {
     this.#corruptIds.add(id);
   }
@@ -179,7 +179,7 @@ export class SnapshotStore {
   async #link({ name, address }: StateFile): Promise<Link> {
     const id = this.#newId();
     const link = { id, name, sizeBytes: 0, checksum: 0 };
-    // Register the link before creating it, or a concurrent cleanup would delete it as unused (D2).
+    // Register the hard link first, or a concurrent cleanup would delete it as unused (D2).
     this.#links.set(name, link);
     await this.#disk.link(address, id).catch((error: unknown) => {
       this.#links.delete(name);
@@ -297,8 +297,8 @@ export class SnapshotStore {
           await file.write(0, bytes);
           await file.sync();
         });
-        // Sync the directory first: the data files must be durable before the manifest's spare copy
-        // appears, and that copy before the manifest.
+        // The manifest is stored twice, for redundancy. Sync before each rename, so that the data
+        // files become durable first, then the `.copy` manifest, then the main one.
         await this.#disk.syncDirectory();
         await this.#disk.rename(name + PART, target);
       }
@@ -374,7 +374,7 @@ export class SnapshotStore {
     });
   }
 
-  /** Deletes the manifests before `index`, and all files that nothing needs (D2). */
+  /** Deletes the snapshots older than `index`, and all files that are no longer referenced (D2). */
   sweep(index: LogIndex): Promise<void> {
     this.#manifests = this.#manifests.filter((manifest) => manifest.index >= index);
     const swept = this.#sweeping.then(() => this.#removeUnneeded());
@@ -400,10 +400,7 @@ export class SnapshotStore {
   }
 }
 
-/**
- * Continues the checksum of `start` up to `sizeBytes`. Null when the file is shorter. It uses one
- * buffer, because V8 marks its whole heap after every 64 MiB of new ones.
- */
+/** Extends the checksum of the file prefix `start` to `sizeBytes`. Null if the file is shorter. */
 async function checksumOf(
   file: LogFile,
   start: Prefix,

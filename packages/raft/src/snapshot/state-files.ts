@@ -1,9 +1,9 @@
-/** A file of a state. It may grow or be deleted, but its first `sizeBytes` never change. */
+/** A state machine's file. It may grow or be deleted, but its first `sizeBytes` never change. */
 export interface StateFile {
   readonly name: string;
   readonly sizeBytes: number;
   readonly address: string;
-  /** Checks the bytes from `fromBytes` on against checksums that the file itself has, if any. */
+  /** Verifies the checksums embedded in the file from `fromBytes` on, through a hard link to it. */
   readonly isIntact?: (linkAddress: string, fromBytes: number) => Promise<boolean>;
 }
 

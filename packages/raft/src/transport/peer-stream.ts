@@ -42,7 +42,7 @@ export interface PeerStreamOptions {
 /**
  * The message stream to one peer, for all Raft groups. It never blocks: a full queue drops the
  * oldest heartbeats first, then the oldest messages, and Raft resends them. Keepalive pings end the
- * stream if the peer is unresponsive (pitfall 29).
+ * stream if the peer is unresponsive (pitfall 29 in docs/raft-pitfalls.md).
  */
 export class PeerStream {
   readonly #options: PeerStreamOptions;

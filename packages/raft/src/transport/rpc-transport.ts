@@ -79,7 +79,7 @@ export function createRpcTransport(options: RpcTransportOptions): RaftRpcTranspo
   const requireSender: RequireSender = (sender, opening) => {
     if (receiver === null)
       throw new StoreError('UNAVAILABLE', { reason: 'the node has not started' });
-    // Process an unknown sender's handshake too: it may show that our peer list is stale.
+    // Process the handshake before rejecting an unknown sender, as our peer list may be stale.
     if (opening !== undefined) gate.hear(sender, opening);
     if (!streams.has(sender) || !gate.trusts(sender)) {
       throw new StoreError('PERMISSION_DENIED', { nodeId: sender });

@@ -21,9 +21,8 @@ export interface SnapshotRequest {
   readonly group: string;
   readonly from: NodeId;
   readonly term: Term;
-  /** The last index of the snapshot. */
   readonly index: number;
-  /** The snapshot's file list. Sent in the first step only. */
+  /** The snapshot's file list. Sent only in the first request of a transfer. */
   readonly manifest: SnapshotManifest | null;
   /** The file chunk that the receiver requested in its last response, if any. */
   readonly piece: SnapshotPiece | null;

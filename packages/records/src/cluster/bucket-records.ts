@@ -1,6 +1,6 @@
 import type { VersioningState } from '../objects/object-records';
 
-/** A bucket's record in the `root` group. Like leases, it is not part of the cluster map. */
+/** A bucket's record in the `root` Raft group. */
 export interface BucketRecord {
   readonly name: string;
   /** 32 hexadecimal digits. A bucket that is created again under the same name gets a new id. */
@@ -15,7 +15,7 @@ export interface BucketRecord {
   readonly configurations: Readonly<Record<string, string>>;
   /** When DeleteBucket began to block writes, or null. The curator finishes or cancels it. */
   readonly deletingSinceMs: number | null;
-  /** Fencing token of the latest deletion attempt: its root log index; 0 before the first. */
+  /** Fencing token of the latest DeleteBucket attempt: its Raft log index; 0 before the first. */
   readonly deletionMark: number;
   /** Days for which deleted versions stay recoverable; 0 for none. Absent: the cluster default. */
   readonly windowDays?: number | undefined;

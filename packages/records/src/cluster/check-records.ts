@@ -9,9 +9,9 @@ export const CHECK_KINDS = [
   'reconcile',
   /** Reads shards back: those written since a disk's outage began, or all if an operator asks. */
   'verify',
-  /** Looks for orphans (uncommitted blobs) that became old enough to delete since the last pass. */
+  /** Looks for never-committed blobs that became old enough to delete since this check last ran. */
   'new-orphans',
-  /** Looks for orphans among all blobs. */
+  /** Scans all blobs, not just recent ones, for those that no metadata references. */
   'orphans',
 ] as const;
 
@@ -24,10 +24,10 @@ export const groupCheck = z.strictObject({
   kind: z.enum(CHECK_KINDS),
   /** The check's cursor: it resumes at the blobs that were created at this time. */
   fromMs: count,
-  /** When the last pass ended (leader's clock). Null when a new one is due, as after an outage. */
+  /** When the check last finished (leader's clock). Null if it must rerun, as after an outage. */
   doneMs: count.nullable(),
-  /** Incremented whenever the check must start over, which invalidates a pass in progress. */
+  /** Incremented to restart this consistency check, which invalidates any run in progress. */
   revision: count,
-  /** The oldest cluster map version that a pass may use: the one at the last request for a pass. */
+  /** The cluster map version when the check was last requested. It must not use an older map. */
   mapVersion: count,
 });

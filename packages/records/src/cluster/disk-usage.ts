@@ -7,7 +7,7 @@ import type { Infer } from '../field-schemas';
 /** Most entries per list in a usage report; enough for all placement groups. */
 const ENTRIES_MAX = 65_536;
 
-/** The bytes used per shard slot (by placement group) and per disk, in wire form. */
+/** The bytes that each placement group stores on one of its disks, and the bytes on each disk. */
 export type UsageReport = Infer<typeof usageReport>;
 export const usageReport = z.strictObject({
   slotBytes: z.array(z.tuple([count, count])).max(ENTRIES_MAX),

@@ -4,7 +4,7 @@ import { count } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 import { metadataNode } from './metadata-records';
 
-/** Most Raft terms that a `History` lists. Logs more elections apart cannot be compared. */
+/** Most Raft terms that a `History` lists. Two logs further apart than this cannot be compared. */
 export const EPOCHS_MAX = 256;
 
 const text = z.string().max(256);
@@ -19,7 +19,7 @@ const position = z.object({ term: count, index: count });
  */
 export type Epoch = Infer<typeof epoch>;
 const epoch = position.extend({
-  /** Random id from the epoch's first command. Empty, and `startedMs` 0, until that is applied. */
+  /** Random id set by the term's first command. Until then it is empty, and `startedMs` is 0. */
   id: text,
   startedMs: z.number(),
 });
@@ -30,11 +30,11 @@ export interface History {
   readonly index: number;
   /** Timestamp of the log entry at `index`, if known. */
   readonly timeMs?: number | undefined;
-  /** Set by a metadata node: the root log index that it last heard from each peer. */
+  /** Set by a metadata node: each peer's last reported position in the root Raft group's log. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
   /** Each index group's last committed entry. Set only in what a metadata node saves to disk. */
   readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
-  /** The root log index saved on each storage disk. Set only in the data directory's file. */
+  /** The log index last saved on each disk, to detect its rollback. Only in the data directory. */
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
@@ -52,7 +52,7 @@ export const handshakeSchema = z.object({
   host: text,
   port: count,
   history: historySchema,
-  /** Number of disaster recoveries, from the node's root Raft term. `history` may lag behind. */
+  /** Number of disaster recoveries that the node knows of. `history` may not show them all yet. */
   recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),

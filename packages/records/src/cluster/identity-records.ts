@@ -26,7 +26,6 @@ const holder = {
   path: text,
   createdMs: count,
   isDeclared: z.boolean(),
-  /** Policy documents by name. */
   inlinePolicies: dictionaryOf(name, document),
   attachedPolicyArns: names,
 };
@@ -80,9 +79,9 @@ const role = z.strictObject({
   roleId: name,
   description: text,
   assumeRolePolicy: document,
-  /** The trust policy as an identities file declares it, with names instead of unique ids. */
+  /** For a role from a config file: its trust policy before principals were resolved to ids. */
   declaredTrustPolicy: document.optional(),
-  /** Who wrote the trust policy. Absent for a declared role, and for one from release 1.0. */
+  /** Who wrote the trust policy. Absent for a role from a config file or from release 1.0. */
   lineage: lineageSchema.optional(),
   maxSessionSeconds: count,
   permissionsBoundaryArn: text.nullable(),
@@ -117,7 +116,7 @@ const accessKey = z.strictObject({
   /** The secret key, encrypted with the root key. A hash could not verify signatures. */
   sealedSecretKey: ciphertext,
   accountId: name,
-  /** The key's user; null for the account root. A placeholder name if `webIdentity` is set. */
+  /** The key's user; null for the account root. Not a real user if `webIdentity` is set. */
   userName: name.nullable(),
   /** Set for a key issued after an OpenID Connect sign-in. The key acts as the role named here. */
   webIdentity: z
@@ -135,7 +134,7 @@ const accessKey = z.strictObject({
     .strictObject({ policies: z.array(document).max(1), expiresMs: count.nullable() })
     .optional(),
   imported,
-  /** Who created the key. Absent for a declared or imported key, and for one from release 1.0. */
+  /** Who created the key. Absent if it came from the identities file, an import or release 1.0. */
   lineage: lineageSchema.optional(),
   isActive: z.boolean(),
   createdMs: count,
@@ -157,7 +156,7 @@ const oidcProvider = z.strictObject({
 export type TokenKeyRecord = Infer<typeof tokenKey>;
 const tokenKey = z.strictObject({
   keyId: name,
-  /** The key (32 bytes in base64), encrypted with the root key. */
+  /** The session token key (32 bytes in base64), encrypted with the cluster's root key. */
   sealedSecret: ciphertext,
   createdMs: count,
 });
@@ -185,7 +184,7 @@ const RECORDS = {
 export type IdentityKind = keyof typeof RECORDS;
 export const IDENTITY_KINDS = Object.keys(RECORDS) as readonly IdentityKind[];
 
-/** The record type of each kind. For the names, see {@link identityName}. */
+/** Maps each kind of IAM entity, such as `user` or `role`, to its record type. */
 export type IdentityRecords = { readonly [Kind in IdentityKind]: Infer<(typeof RECORDS)[Kind]> };
 
 /** Creates or replaces a record (`record` is the whole new record), or removes it (null). */

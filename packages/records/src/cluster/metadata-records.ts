@@ -7,7 +7,7 @@ import type { Infer } from '../field-schemas';
 export const METADATA_NODES_MAX = 32;
 /** The target number of metadata voters: one in each of three zones. */
 export const VOTERS_WANTED = 3;
-/** Servers volunteer to host index groups until the cluster has this many metadata nodes. */
+/** The cluster adds metadata nodes automatically only up to this many. */
 const WANTED_NODES_MAX = 24;
 
 export type MetadataNodeAddress = Infer<typeof metadataAddress>;
@@ -23,9 +23,9 @@ export const metadataNode = metadataAddress.extend({
   /** Identifies the log of the node, as reported at its first start; null before that. */
   incarnation: name.nullable(),
   /**
-   * A `joining` node becomes a `voter` once it has caught up, and a `leaving` node stops voting at
-   * that moment. A `host` votes only in its index groups, and is a learner of the root group. A
-   * `draining` host hands over its index groups, and is then removed.
+   * A `joining` node becomes a Raft `voter` once it has caught up; the `leaving` node that it
+   * replaces then stops voting. A `host` votes only in the object index Raft groups assigned to it,
+   * not in the root group. A `draining` host hands those over, and is then removed.
    */
   state: z.enum(['voter', 'joining', 'leaving', 'host', 'draining']),
   /** The index groups assigned to the node. Absent means all. */
@@ -67,7 +67,7 @@ export function holdsGroup(
   return group === 'root' ? !isIndexHost(node) : (node.groups?.includes(group) ?? true);
 }
 
-/** True when the zone should get another metadata node, to spread its index groups further. */
+/** True if the zone should get another metadata node, to share the load of the object index. */
 export function wantsIndexHost(
   nodes: readonly Pick<MetadataNodeEntry, 'state' | 'zone'>[],
   zone: string,

@@ -7,16 +7,19 @@ import type { History, LogPosition } from './history-records';
 import type { MetadataNodeEntry } from './metadata-records';
 
 export const TERMS_PER_RECOVERY = 1e9;
-/** Size of each recovery epoch's range of entry serials: 10,000 entries/s for 115 days. */
+/**
+ * How far each disaster recovery advances the counters behind version ids and event positions, so
+ * that none is reused. It covers 115 days of lost log entries at 10,000 per second.
+ */
 export const SERIALS_PER_RECOVERY = 1e11;
-/** Limit on disaster recoveries. Each uses a range of the 45-bit entry numbers in version ids. */
+/** Limit on disaster recoveries: each skips ahead in the 45-bit counter that version ids embed. */
 export const RECOVERY_EPOCH_MAX = 200;
 
-/** The command that begins a recovery epoch. Written offline into a log, never proposed. */
+/** The command that marks a disaster recovery. Written offline into a Raft log, never proposed. */
 export const RECOVER = 'Recover';
-/** The kind of the root group's document, named `last`, about the latest disaster recovery. */
+/** The document kind under which the root Raft group stores the state of disaster recovery. */
 export const RECOVERY = 'recovery' as DocumentKind<Recovery>;
-/** While this root document exists, nothing is deleted in the background. */
+/** While the root Raft group has a document of this name, background deletion is suspended. */
 export const DELETION_HOLD = `${RECOVERY}/hold`;
 export const LAST_RECOVERY = `${RECOVERY}/last`;
 
@@ -24,7 +27,7 @@ export const LAST_RECOVERY = `${RECOVERY}/last`;
 export interface KeptPoint {
   readonly group: string;
   readonly index: number;
-  /** Wall-clock time of the last surviving entry; 0 when unknown. */
+  /** Wall-clock time of the log entry; 0 when unknown. */
   readonly timeMs: number;
 }
 
@@ -44,7 +47,7 @@ export interface Recovery {
   readonly backup: string | null;
   /** The last surviving log entry of each Raft group, `root` first. */
   readonly points: readonly KeptPoint[];
-  /** Evidence of lost entries; null while no server is known to have seen more than survived. */
+  /** Evidence that log entries existed beyond those recovered; null if there is none. */
   readonly lost: LostHistory | null;
 }
 
@@ -71,12 +74,12 @@ export function serialOf({ term, index }: LogPosition): number {
   return recoveryEpochOfTerm(term) * SERIALS_PER_RECOVERY + index;
 }
 
-/** Inverts `serialOf` for the root log, whose indexes stay far below `SERIALS_PER_RECOVERY`. */
+/** Returns the root log index in `serial`, by removing the offset added per disaster recovery. */
 export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }
 
-/** Adds the log position `seen` to a recovery report as lost, if it is the latest known. Pure. */
+/** Sets `recovery.lost` to `seen`, unless a surviving or lost root log entry is at least as new. */
 export function withLostHistory(recovery: Recovery, seen: LostHistory | null): Recovery {
   const knownMs = Math.max(recovery.points[0]?.timeMs ?? 0, recovery.lost?.timeMs ?? 0);
   return seen !== null && seen.timeMs > knownMs ? { ...recovery, lost: seen } : recovery;

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { count, name } from '../field-schemas';
 import type { Infer } from '../field-schemas';
 
-/** Most failing backfills that a repair report lists: one per placement group. */
+/** Maximum number of stuck backfills in a repair report. */
 export const STUCK_MOVES_MAX = 4_096;
 
 /** The progress and result of a verification, which reads shards back from their disks. */
@@ -24,7 +24,7 @@ const verification = z.strictObject({
 export type StuckMove = Infer<typeof stuckMove>;
 const stuckMove = z.strictObject({
   pgId: count,
-  /** Blobs whose shard could not be rebuilt; 0 when the attempt ended before it got to them. */
+  /** Blobs whose shard the last backfill attempt could not rebuild; 0 if it threw an error. */
   blobs: count,
 });
 
@@ -50,6 +50,6 @@ export const repairReport = z.strictObject({
 export interface RepairRecord {
   readonly reportedMs: number;
   readonly report: RepairReport | null;
-  /** When an operator last asked for a verification of all groups; 0 means never. */
+  /** When an operator last asked to verify all placement groups; 0 means never. */
   readonly verificationRequestedMs: number;
 }

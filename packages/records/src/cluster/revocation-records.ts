@@ -7,7 +7,7 @@ import type { DocumentKind } from './document-kind';
 
 /** The first state machine version that records who created an access key or a trust policy. */
 export const LINEAGE_APPLY_VERSION = 28;
-/** Most principals in the chain of creators of an access key or a trust policy. */
+/** Longest recorded chain of principals in which each created the next one's credentials. */
 export const LINEAGE_LENGTH_MAX = 32;
 
 /** The chain of principals that created a credential or trust policy. Revocation follows it. */
@@ -18,11 +18,14 @@ export const lineageSchema = z
       /** The unique id of a user, role or web identity, or the account id of a root. */
       id: z.string().min(1).max(128),
       /**
-       * How many revocations of the principal had been lifted when it issued the credential. This
-       * orders the credential against revocations without a clock.
+       * How often this principal had been revoked and reinstated before it issued the credential.
+       * This tells, without a clock, which revocations came after the credential.
        */
       generation: count,
-      /** When the principal created the key or policy. Null for a session: any revocation ends it. */
+      /**
+       * When this principal created the access key or trust policy. Null for a temporary session,
+       * which is revoked regardless of its age.
+       */
       timeMs: count.nullable(),
       /** The principal's ARNs and access key ids, which identify it even after their deletion. */
       aliases: z.array(z.string()).readonly().optional(),
@@ -30,16 +33,16 @@ export const lineageSchema = z
   )
   .readonly();
 
-/** The revocations of one principal. */
+/** The history of revocations of one principal's credentials. */
 export interface RevocationRecord {
   /** The principal's ARN at the time of the last revocation, for display. */
   readonly name: string;
-  /** True from a revocation until the reinstatement. */
+  /** True from when the principal's credentials are revoked until the principal is reinstated. */
   readonly isSuspended: boolean;
-  /** The revocations in order. Entry N applies to credentials issued after N reinstatements. */
+  /** Oldest first. Entry N revokes credentials issued after access had been restored N times. */
   readonly revocations: readonly {
     readonly revokedMs: number;
-    /** Keys and trust policies that the principal made for others stay valid if older than this. */
+    /** Also revokes the keys and trust policies that this user or role made from this time on. */
     readonly sinceMs: number;
     /** The principal's own access keys at the time of the revocation. */
     readonly keyIds: readonly string[];
@@ -48,5 +51,5 @@ export interface RevocationRecord {
   }[];
 }
 
-/** The documents of revoked principals, named by the id in a {@link Lineage}. */
+/** The type of metadata record that holds a principal's revocations, keyed by its unique id. */
 export const REVOCATION: DocumentKind<RevocationRecord> = 'revocation';

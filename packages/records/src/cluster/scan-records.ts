@@ -15,7 +15,7 @@ const usage = z.strictObject({
 });
 /** The versions that a scan has queued for replication. */
 const copyRequests = z.strictObject({ versions: count, bytes: count });
-/** An encryption scan's progress, in versions. `reason` is the last failure's error code. */
+/** Version counts of a scan that encrypts data or rewraps keys. `reason` is the last error code. */
 const encryption = z.strictObject({
   seen: count,
   changed: count,
@@ -23,25 +23,25 @@ const encryption = z.strictObject({
   reason: name.optional(),
 });
 const lifecycle = z.strictObject({
-  /** Digest of the rules with which the scan began. */
+  /** Digest of the bucket's lifecycle rules when the scan began. */
   rules: text,
   versions: count,
   bytes: count,
-  /** The size of the versions that were due to be deleted or hidden. */
+  /** Total size of the scanned versions that are due to expire under the lifecycle rules. */
   expiringBytes: count,
-  /** The rule that expires most of `expiringBytes`, if one does (Boyer-Moore majority vote). */
+  /** Boyer-Moore vote for the rule that expires most bytes: the candidate and its counter. */
   leadingRule: z.strictObject({ id: text, leadBytes: count }),
   /**
-   * Lifecycle action counts, by effect or as `abort-upload`, `overtaken` (the version or rules
-   * changed first), `failed`, or `awaits-copy` (not yet replicated, L-20). Empty in a preview.
+   * Lifecycle action counts, by kind (such as `delete`) or by why they were not done: `failed`,
+   * `overtaken` (version or rules changed), `awaits-copy` (unreplicated, L-20). Empty in a dry run.
    */
   actions: dictionaryOf(name, count, 32),
 });
 
-/** Limits on the keys that a rewind report names, in number and bytes. Others are only counted. */
+/** Limits on the object keys listed in the report of a bucket's point-in-time rollback. */
 export const NAMED_KEYS_MAX = 1_000;
 export const NAMED_BYTES_MAX = 64 * 1024;
-/** A bucket rewind's parameters, and its key counts by outcome. See `RewindStep`. */
+/** The parameters of a bucket's point-in-time rollback, and its key counts by outcome. */
 const rewind = z.strictObject({
   toMs: count,
   prefix: text,
@@ -54,22 +54,22 @@ const rewind = z.strictObject({
   named: z
     .array(z.strictObject({ key: text, action: z.enum(['gone', 'written']) }))
     .max(NAMED_KEYS_MAX),
-  /** Why the rewind ended before the last key. */
+  /** Why the bucket's point-in-time restore ended before the last key. */
   stopped: z.enum(['cancelled', 'window-removed']).optional(),
 });
 
-/** The result schema of each kind of bucket scan. Replication scans queue oldest versions first. */
+/** The result schema of each kind of bucket scan. */
 export const SCAN_RESULTS = {
   usage,
-  /** Requeues PENDING copies, after an event consumer was registered or has missed events. */
+  /** Requeues PENDING versions, when replication has just been set up or has missed changes. */
   'replication-pending': copyRequests,
-  /** Requeues FAILED copies, for destinations that still have a rule. */
+  /** Requeues versions whose replication FAILED, if a rule still names their destination. */
   'replication-retry': copyRequests,
   /** Queues the versions that match a rule but have no replication state for its destination. */
   'replication-backfill': copyRequests,
-  /** Marks a `verify --repair` run, not a curator scan. It lists the unfinished destinations. */
+  /** Not a real scan: the replication destinations that `verify --repair` has yet to finish. */
   'replication-repair': z.array(name).max(1_000),
-  /** Only counts what new rules will expire. */
+  /** A dry run of new lifecycle rules: counts what they would expire, and deletes nothing. */
   'lifecycle-preview': lifecycle,
   lifecycle,
   encrypt: encryption,
@@ -92,13 +92,13 @@ export type EncryptionProgress = ScanResult<'encrypt'>;
 export type RewindProgress = ScanResult<'rewind'>;
 export type LifecycleProgress = ScanResult<'lifecycle'>;
 
-/** The progress of a rewind before its first key. */
+/** Returns the initial progress record for reverting the keys under `prefix` to time `toMs`. */
 export function newRewind(toMs: number, prefix: string): RewindProgress {
   const counts = { keep: 0, restore: 0, remove: 0, gone: 0, written: 0, restoredBytes: 0 };
   return { toMs, prefix, ...counts, named: [] };
 }
 
-/** The progress of a scan, in the root group. It is removed with its bucket. */
+/** The stored progress of a background scan of a bucket's versions. Deleted with the bucket. */
 export interface BucketScan<Purpose extends ScanPurpose = ScanPurpose> {
   readonly bucketId: string;
   readonly bucket: string;

@@ -14,7 +14,7 @@ export type SpaceLevel = (typeof SPACE_LEVELS)[number];
 export interface VolumeStatus {
   readonly room: SpaceLevel;
   readonly capacityBytes: number;
-  /** Free space on the volume, including what is reserved for essential commands. */
+  /** Free space on the volume, including the reserve for deletes and other urgent writes. */
   readonly freeBytes: number;
   /** The free space below which the node rejects commands that make the metadata grow. */
   readonly neededBytes: number;
@@ -24,27 +24,27 @@ type Commands = RootCommands & IndexCommands;
 type MinSpaceLevel<Args> = SpaceLevel | ((args: Args) => SpaceLevel);
 
 /**
- * The lowest free space level at which each command is accepted.
+ * The lowest free space level at which each command is accepted. From most to least space:
  *
- * - `ample`: it adds data that is not removed automatically.
- * - `short`: it adds little data and is important: protection, access rights, completed uploads.
- * - `scarce`: it frees space, or replaces a record by another of the same size.
+ * - `ample`: for commands that add data that is not removed automatically.
+ * - `short`: for important ones that add little, such as revoking access or completing an upload.
+ * - `scarce`: for those that free space, or replace a record by another of the same size.
  */
 const MIN_SPACE_LEVELS: {
   readonly [Name in keyof Commands]: MinSpaceLevel<Commands[Name]['args']>;
 } = {
   InitializeCluster: 'scarce',
   CreateBucket: 'ample',
-  // Allowed on low disk space, so that public access can be blocked. Its total size is bounded.
+  // Allowed on low disk space, so that public access can still be blocked.
   SetBucketConfiguration: ({ document }) => (document === null ? 'scarce' : 'short'),
-  // Revoking an access key must work on low space.
+  // Allowed on low disk space, so that an access key can still be revoked.
   CommitIdentities: 'short',
   SetBucketVersioning: 'scarce',
   MarkBucketDeleting: 'scarce',
   RemoveBucket: 'scarce',
   UndeleteBucket: 'scarce',
   ForgetBucket: 'scarce',
-  // Allow recovery window changes on a nearly full disk, because a shorter window frees space.
+  // Allowed on a nearly full disk, because keeping deleted data for a shorter time frees space.
   SetRecoveryWindow: 'scarce',
   RequestRecoveryWindow: 'scarce',
   ApplyPendingWindow: 'scarce',
@@ -92,7 +92,7 @@ const MIN_SPACE_LEVELS: {
   SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
 
   CommitVersion: 'ample',
-  // Without `versionId` the command may create a delete marker, which is one more record.
+  // Creating a delete marker adds a record, so it needs more free space than deleting a version.
   DeleteVersion: ({ versioning, versionId }) =>
     versioning === 'unversioned' || versionId !== null ? 'scarce' : 'short',
   UpdateVersion: 'short',

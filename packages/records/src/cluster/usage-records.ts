@@ -1,4 +1,4 @@
-/** A quantity that quotas limit. See docs/decisions/0024-scans-quotas-and-reports.md. */
+/** The usage records that quotas limit. See docs/decisions/0024-scans-quotas-and-reports.md. */
 
 export interface Amount {
   /** Total size of all versions and of the parts of open uploads. */
@@ -19,10 +19,7 @@ export interface MeteredUsage extends Amount {
   readonly reserved: Amount;
   /** Removed versions that the recovery window retains. They also count against quotas. */
   readonly kept: Amount;
-  /**
-   * Size of the metadata stored under a size quota: versions, delete markers, uploads, parts,
-   * pending events and import markers. Absent in responses of release 1.0.
-   */
+  /** Metadata that counts against a size quota. Absent in responses of release 1.0. */
   readonly metadataBytes?: number;
 }
 
@@ -33,14 +30,14 @@ export const METADATA_CHARGES_SINCE = 28;
 export interface MetadataBudget {
   /** The bucket owner's canonical id. */
   readonly account: string;
-  /** What the quota applies to: the bucket id, or else the account. */
+  /** The bucket id for a bucket quota, or `account` for an account quota. */
   readonly scope: string;
   readonly bytes: number;
 }
 
 /**
- * How long a leader delays acknowledging a bucket's writes after `OpenScan` with `isHeld`. In that
- * time all index groups take their snapshots, which then form one consistent view of the bucket.
+ * How long a bucket's write acknowledgements are delayed while its Raft groups each take a snapshot
+ * for a scan. If write A was acknowledged before write B began, the scan then cannot see only B.
  */
 export const SCAN_HOLD_MS = 250;
 
@@ -63,5 +60,5 @@ export function sumUsages(usages: readonly MeteredUsage[]): MeteredUsage {
   };
 }
 
-/** Lifetime of a quota reservation. Far longer than a gateway waits for a commit. */
+/** Lifetime of a quota reservation. It must outlast the commit of the write that it covers. */
 export const RESERVATION_MS = 60_000;

@@ -29,7 +29,10 @@ export interface Command<Name extends string = string, Args = unknown> {
   /** Time of the first attempt on the proposer's clock, in ms. */
   readonly issuedMs: number;
   readonly args: Args;
-  /** Number of the index group's latest split that the proposer knows of. Detects stale routing. */
+  /**
+   * The number of index groups just after the target group last split in two, as far as the
+   * proposer knows. Detects commands that were routed by an outdated cluster map.
+   */
   readonly split?: number;
 }
 

@@ -50,8 +50,8 @@ export interface CommittedData extends Pick<VersionBody, 'streams'> {
   readonly blobs: readonly BlobRef[];
   readonly missing: readonly MissingShards[];
   /**
-   * Version of the cluster map with which the writer checked that the shards are where readers look
-   * for them. With several blobs, the oldest version: see `FenceGroup`. Absent for inline data.
+   * The oldest cluster map version that the writer used to check the placement of `blobs`. The
+   * commit is rejected if one of their disks began to be replaced since. Absent for inline data.
    */
   readonly mapVersion?: number;
 }
@@ -62,7 +62,7 @@ export interface CommitVersionResult {
   readonly lastModifiedMs: number;
 }
 
-// Fields of every commit use plain validators: as Zod schemas they took half the validation time.
+// The fields that appear in every commit use hand-written validators, which are faster than Zod's.
 const key = z.custom<string>(isObjectKey);
 const uploadId = z.string().regex(/^[\x21-\x7e]{1,128}$/);
 const blobId = z.string().refine(isBlobId);
@@ -128,25 +128,21 @@ const actor = z.strictObject({
 }) as z.ZodType<Actor>;
 const tracking = z.custom<Tracking>(isTracking);
 /**
- * Set when the write may replace a `null` version that an import has not copied yet, so that
- * point-in-time reads know of the gap. Since apply version 28.
+ * Set if the write may overwrite an object that a running import has not copied yet. The bucket's
+ * history before this write then counts as incomplete. Since state machine version 28.
  */
 const mayReplaceUncopied = z.literal(true).optional();
-/** The schema of `MetadataBudget`. Client commands carry it when a size quota applies. */
+/** This index group's share of the metadata bytes that a size quota allows, if there is one. */
 const budget = z.strictObject({ account: text, scope: text, bytes: count }).optional();
 const removal = { sequence: count, serial: count };
 /** Common fields of a write whose permission depends on the version that it replaces or changes. */
 const decided = {
-  /**
-   * The caller, for the Object Lock audit trail. With or without it, a command that would remove a
-   * locked version or shorten its retention fails with OBJECT_LOCKED.
-   */
+  /** The caller, for the Object Lock audit log. Locks are enforced even if it is absent. */
   actor: actor.optional(),
   /**
    * The target version's owner, tags and ACL when the request was authorized; null without a
    * version, and absent when the permission does not depend on them. If they differ now, the
-   * command fails with VERSION_CHANGED but keeps its data, so that it can be authorized and
-   * committed again.
+   * command fails with VERSION_CHANGED. Uploaded data is kept, so the gateway can retry.
    */
   decidedOn: z
     .strictObject({ isDeleteMarker: z.boolean(), owner, tags, acl })
@@ -157,18 +153,18 @@ const decided = {
 /** New states for the copies of a version in other regions. */
 export type ReplicationUpdate = Infer<typeof replicationUpdate>;
 const replicationUpdate = z.strictObject({
-  /** New states by destination. PENDING queues a copy, unless it only marks one as overdue. */
+  /** New states by destination. PENDING queues the version for replication, unless `isOverdue`. */
   states: replication.nonoptional(),
   /**
-   * The version's `changed.timeMs` (or 0) when it was replicated. A new state of COMPLETED or
-   * FAILED is ignored if tags or ACL have changed since, or the copy is already COMPLETED (R-12).
+   * Time of the last tag or ACL change that the copy includes, or 0. A new state of COMPLETED or
+   * FAILED is ignored if they have changed since, or the copy is already COMPLETED (R-12).
    */
   changedMs: count,
-  /** `changed.region` of the copied version. Breaks ties between changes in one millisecond. */
+  /** The region that made the change at `changedMs`. Breaks ties within one millisecond. */
   changedRegion: name.optional(),
 });
 
-/** The position among its key's versions that a lifecycle action requires (L-16, L-17). */
+/** What a version must still be, such as noncurrent, for lifecycle to act on it (L-16, L-17). */
 export type LifecycleCondition = Infer<typeof condition>;
 const condition = z.discriminatedUnion('place', [
   z.strictObject({ place: z.enum(['any', 'current', 'only']) }),
@@ -188,10 +184,10 @@ const recordKey = z.custom<Uint8Array>(
 
 export const INDEX_ARGS = {
   /**
-   * Makes a version current. A replica is instead ordered among the versions by the time in its id.
-   * No effect when the key has this version already. Errors: BUCKET_FENCED, PRECONDITION_FAILED
-   * (also for a replica that cannot be ordered), KEY_NOT_FOUND, INVALID_ARGUMENT (a blob too old to
-   * commit), QUORUM_NOT_REACHED (its placement group is fenced).
+   * Adds a version as the current one, or if replicated, at the position of the time in its id. No
+   * effect when the key has this version already. Errors: BUCKET_FENCED, PRECONDITION_FAILED (also
+   * for a replicated version that cannot be ordered), KEY_NOT_FOUND, INVALID_ARGUMENT (a blob too
+   * old to commit), QUORUM_NOT_REACHED (the writer's cluster map is too old).
    */
   CommitVersion: z.strictObject({
     budget,
@@ -223,11 +219,10 @@ export const INDEX_ARGS = {
     marker: marker.optional(),
   }),
   /**
-   * Changes tags, ACL or lock of a version without a new version (V-23), or records the state
-   * of its copies in other regions. `versionId` null means the current version. An absent field
-   * stays unchanged. Errors: KEY_NOT_FOUND when there is no such version, or when its sequence is
-   * not `sequence`, because the id `null` can pass to a new version; BUCKET_FENCED; DELETE_MARKER
-   * with `detail.versionId` when tags or ACL of a marker should change.
+   * Changes a version's tags, ACL, lock or replication state in place (V-23). `versionId` null
+   * means the current version. An absent field stays unchanged. Errors: KEY_NOT_FOUND when no
+   * version matches `versionId` and `sequence`; BUCKET_FENCED; DELETE_MARKER with
+   * `detail.versionId` for a change to a delete marker's tags or ACL.
    */
   UpdateVersion: z.strictObject({
     budget,
@@ -237,38 +232,41 @@ export const INDEX_ARGS = {
     /** The expected sequence of the version, in case a newer write has reused version id `null`. */
     sequence: count.optional(),
     /**
-     * Origin of a tag or ACL change: this region's name if it is local, or its `AttributeChange` if
-     * it is replicated. A change older than the version's last one has no effect.
+     * For a local tag or ACL change, this region's name. For a replicated one, its original time
+     * and region. A change made before the version's last change has no effect.
      */
     change: z.union([name, z.custom<AttributeChange>(isAttributeChange)]).optional(),
-    /** Where the change is copied to when the version is itself a replica (R-9). */
+    /** The destinations to which this update is replicated if the version is a replica (R-9). */
     replicaCopies: replication.optional(),
     replication: replicationUpdate.optional(),
     tags: tags.optional(),
     acl: acl.optional(),
     /** The new Object Lock retention; null removes it. */
     retention: retention.nullable().optional(),
-    /** True to release the retention's event hold. `retention` may then be absent or dated 0. */
+    /**
+     * True to release the event hold, which keeps extending the retention while it is on. The
+     * stored date is used if `retention` is absent or its `untilMs` is 0.
+     */
     releasesEventHold: z.literal(true).optional(),
     isHeld: z.boolean().optional(),
     /** Object Lock state replicated from another region. It can only add protection (O-25). */
     remoteLock: lock.optional(),
   }),
   /**
-   * Compare-and-set: applies a lifecycle action, if it is due by the log's time and the version
-   * still has `stamp` and fulfils `condition` (L-17). Errors: PRECONDITION_FAILED, OBJECT_LOCKED,
-   * BUCKET_FENCED, and those of the data in `CommitVersion`. Refused data becomes garbage.
+   * Applies a due lifecycle action, if the version is unchanged since planning and meets
+   * `condition` (L-17). Errors: PRECONDITION_FAILED, OBJECT_LOCKED, BUCKET_FENCED; for invalid
+   * `data`, as `CommitVersion`. On rejection, the blobs in `data` are queued for deletion.
    */
   ApplyLifecycle: z.strictObject({
     ...address,
     versionId: text,
     versioning,
-    /** The bucket owner, whose quota is charged for the tombstone of a deleted replica. */
+    /** The bucket owner. Deleting a replicated version leaves a tombstone, charged to them. */
     owner: text.optional(),
     tracking: tracking.optional(),
-    /** The version's expected fingerprint (`lifecycleStamp`), from the rules' evaluation. */
+    /** The version's fingerprint (`lifecycleStamp`) when this lifecycle action was planned. */
     stamp: text,
-    /** Destinations that no longer have a replication rule, and so are not awaited (L-20). */
+    /** Destinations without a replication rule: pending copies to them do not block this (L-20). */
     abandoned: z.array(text).max(1_000).optional(),
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
@@ -285,8 +283,8 @@ export const INDEX_ARGS = {
   }),
   /**
    * RestoreObject (S-6). A null `versionId` means the current version. `delayMs` is the retrieval
-   * time of `tier`. Errors: VERSION_CHANGED when the version is gone, has another `sequence` or is
-   * not archived; ALREADY_EXISTS while an equally fast or faster restore is running.
+   * time of `tier`. Errors: VERSION_CHANGED when the version is gone, was overwritten or is not
+   * archived; ALREADY_EXISTS while an equally fast or faster restore is running.
    */
   RestoreVersion: z.strictObject({
     ...address,
@@ -300,28 +298,28 @@ export const INDEX_ARGS = {
   }),
   /**
    * Compare-and-set: rewraps a version's data key, or replaces its plaintext by encrypted `data`.
-   * Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of the data in `CommitVersion`.
+   * Errors: PRECONDITION_FAILED, BUCKET_FENCED; for invalid `data`, as `CommitVersion`.
    */
   SetEncryption: z.strictObject({
     ...address,
     versionId: text,
-    /** The fingerprint (`lifecycleStamp`) and wrapped key that the version must still have. */
+    /** The expected fingerprint of the version's mutable attributes, from `lifecycleStamp`. */
     stamp: text,
     expectedKey: text.nullable(),
     encryption: attributes.encryption.nonoptional(),
     data: data.nullable(),
   }),
   /**
-   * Compare-and-set: replaces the inline bytes of a version, if they still have the `inlineDigest`,
-   * by one blob with the same bytes. Errors: PRECONDITION_FAILED, and those of the data in
-   * `CommitVersion`. Refused data becomes garbage.
+   * Compare-and-set: moves a version's inline bytes to the blob in `data`, if they still hash to
+   * `digest`. On failure the blob is garbage collected. Errors: PRECONDITION_FAILED, and those that
+   * `CommitVersion` returns for invalid `data`.
    */
   MoveBody: z.strictObject({ ...address, sequence: count, digest: name, data }),
   /**
-   * Rewinds each key whose current version is still the expected one: copies an older version on
-   * top, or deletes the key. `rewindMs` identifies the rewind. Returns the number of skipped keys.
-   * Errors: BUCKET_FENCED, REGION_PASSIVE; INVALID_ARGUMENT if the bucket has neither versioning
-   * nor a recovery window, because versions would be destroyed.
+   * Reverts keys to a past state, by copying an older version on top or deleting the key.
+   * `rewindMs` identifies the operation. Skips keys that changed meanwhile, and returns their
+   * count. Errors: BUCKET_FENCED, REGION_PASSIVE; INVALID_ARGUMENT if the bucket is unversioned and
+   * does not retain deleted data, because the current versions would be destroyed.
    */
   RewindKeys: z.strictObject({
     bucketId: hexId,
@@ -343,8 +341,8 @@ export const INDEX_ARGS = {
       .max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Permanently deletes versions that have been in the recovery window for `windowMs` of Raft log
-   * time. May stop early after large versions. Returns how many it deleted.
+   * Erases deleted versions that have been kept recoverable for at least `windowMs`. Stops early
+   * once it has freed many blobs. Returns how many versions it erased.
    */
   ExpireVersions: z.strictObject({
     bucketId: hexId,
@@ -352,8 +350,8 @@ export const INDEX_ARGS = {
     versions: z.array(z.strictObject({ key, ...removal })).max(KEYS_PER_COMMAND_MAX),
   }),
   /**
-   * Permanently deletes versions that a recovery window keeps, and records each in the Object Lock
-   * audit log. May stop early after large versions. Returns the amount released.
+   * Erases deleted versions that are still recoverable, and records each in the Object Lock audit
+   * log. May stop early after large versions. Returns the bytes and versions freed.
    */
   PurgeVersions: z.strictObject({
     ...address,
@@ -423,7 +421,7 @@ export const INDEX_ARGS = {
   }),
   /**
    * Adds or replaces a part. Errors: UPLOAD_NOT_FOUND, BUCKET_FENCED, INVALID_ARGUMENT,
-   * QUORUM_NOT_REACHED (the group of its blob is fenced).
+   * QUORUM_NOT_REACHED (its shards were placed by an outdated cluster map).
    */
   CommitPart: z.strictObject({
     budget,
@@ -462,17 +460,16 @@ export const INDEX_ARGS = {
   /** Aborts a multipart upload. Errors: UPLOAD_NOT_FOUND. */
   AbortUpload: z.strictObject({ ...address, uploadId }),
   /**
-   * Fences a bucket against additions for the deletion attempt `mark`, or lifts the fence unless a
-   * later attempt set it. Lift a fence only after its mark was withdrawn, or a process that still
-   * has the mark could remove newer data. Returns whether versions or uploads remain in this index
-   * group. Uploads do not count as content: the fence's owner aborts them before RemoveBucket.
+   * Blocks or unblocks additions to a bucket that is being deleted. `mark` is the attempt's fencing
+   * token, and cannot lift a later attempt's fence. Cancel the attempt in the root group before
+   * unblocking, or a process still running it could remove new data. Returns whether versions or
+   * uploads remain in this index group. The caller aborts the uploads before RemoveBucket.
    */
   FenceBucket: z.strictObject({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
   /**
-   * Fences a placement group because one of its shard slots begins to move. From now on, a commit
-   * is rejected when its writer used a cluster map older than `mapVersion`. Such a writer counted a
-   * shard on the slot's old disk, which the move may have missed. So a scan that begins after this
-   * command finds all the group's blobs. The fence is never removed; a later move raises it.
+   * Rejects future commits to a placement group from writers with a cluster map older than
+   * `mapVersion`. Sent when the group starts to replace a disk: such a writer stores a shard on the
+   * old disk, where the move could miss it. The fence is never removed; a later move raises it.
    */
   FenceGroup: z.strictObject({ pgId: count, mapVersion: count }),
   /**
@@ -482,10 +479,10 @@ export const INDEX_ARGS = {
    */
   FenceRegion: z.strictObject({ mode: regionMode, epoch: count }),
   /**
-   * Registers a consumer for the future changes to the versions of a bucket, or removes it.
-   * `leftover` is the number of events that no consumer needs: repeat the removal until it is 0.
-   * The events count against the share of `owner`, the canonical id of the owner of the bucket.
-   * Errors: INVALID_ARGUMENT for too many consumers.
+   * Registers or removes a consumer of a bucket's change events. Removing the last one deletes the
+   * stored events in batches: repeat the command until it returns a `leftover` of 0. Events count
+   * against the quota of `owner`, the bucket owner's canonical id. Errors: INVALID_ARGUMENT for too
+   * many consumers.
    */
   SetEventConsumer: z.strictObject({
     bucketId: hexId,
@@ -494,10 +491,9 @@ export const INDEX_ARGS = {
     owner: name.optional(),
   }),
   /**
-   * Records that the consumer has handled every event before `position`. The position never goes
-   * back. Returns the position of the next event. After the response, lists show all changes
-   * before that position. Errors: NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a
-   * position past the end.
+   * Records that the consumer has handled every event before `position`; it never moves back.
+   * Returns the end position of the event log. Later object listings reflect all events up to that
+   * end. Errors: NOT_FOUND for an unknown consumer; INVALID_ARGUMENT for a position past the end.
    */
   AdvanceEventConsumer: z.strictObject({ bucketId: hexId, consumer: name, position: count }),
   /** Starts metering a bucket's bytes in this index group. Idempotent. */
@@ -508,8 +504,8 @@ export const INDEX_ARGS = {
    */
   CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
   /**
-   * Reserves quota for a minute, or releases it with null (Q-5). Returns the log's time. Errors:
-   * INVALID_ARGUMENT with `detail.limit`.
+   * Reserves `amount` of a bucket's quota for a minute; null releases it (Q-5). Returns the time of
+   * this Raft entry. Errors: INVALID_ARGUMENT with `detail.limit`.
    */
   ReserveRoom: z.strictObject({
     bucketId: hexId,
@@ -517,9 +513,9 @@ export const INDEX_ARGS = {
     amount: z.strictObject({ bytes: count, versions: count }).nullable(),
   }),
   /**
-   * Moves every second index slot to a new index group, which starts with the state after this
-   * entry. `split` is the number of groups afterwards. `incarnations` identify the voters' logs.
-   * Errors: PRECONDITION_FAILED if another group must split first, or `SweepGroup` is unfinished.
+   * Moves half of this index group's key space to a new group, as of this log entry. `split` is the
+   * number of groups afterwards. `incarnations` are the ids of the voters' log directories. Errors:
+   * PRECONDITION_FAILED if another group must split first, or `SweepGroup` is unfinished.
    */
   SplitGroup: z.strictObject({ split, incarnations: z.array(name).max(METADATA_NODES_MAX) }),
   /** Deletes records that a split moved to another group. `next` is the cursor; null at the end. */
@@ -542,13 +538,13 @@ export const INDEX_ARGS = {
   /** Clears the lost mark of blobs that are decodable again, and queues their missing shards. */
   MarkBlobsFound: z.strictObject({
     missing: z.array(missing).max(10_000),
-    /** True to also move the blobs: their placement group was evacuated while they were lost. */
+    /** True to queue the blobs for a move out of their placement group, which was evacuated. */
     mustMove: z.boolean(),
   }),
   /**
    * Compare-and-set: replaces `oldBlobId` by `blob` in the record that references it, and turns the
    * old blob into garbage. When no record references the old blob any more, the new blob becomes
-   * garbage. Errors: INVALID_ARGUMENT; QUORUM_NOT_REACHED (the group is fenced).
+   * garbage. Errors: INVALID_ARGUMENT; QUORUM_NOT_REACHED (`mapVersion` is too old).
    */
   ReplaceBlob: z.strictObject({
     oldBlobId: blobId,

@@ -28,14 +28,14 @@ import { RESTORE_DELAY_MS_MAX, RESTORE_TIERS } from '../objects/lifecycle-record
 import { DEFAULT_WINDOW, WINDOW_DAYS_MAX } from '../objects/rewind-records';
 import { isObjectKey } from './plain-commit';
 
-/** Length limit of a configuration. S3 allows a 20 KiB policy, but 1,000 lifecycle rules. */
+/** Length limit of a configuration document, sized for the 1,000 lifecycle rules that S3 allows. */
 const DOCUMENT_LENGTH_MAX = 256 * 1024;
 const IDENTITY_CHANGES_MAX = 1_000;
-/** Most operator intents (such as drains) at a time. Each full watch response has them all. */
+/** Most operator requests (such as drains) at a time. Each adds to the size of the cluster map. */
 const INTENTS_MAX = 1_000;
 
 const document = z.custom<string>((value) => isTextUpTo(value, DOCUMENT_LENGTH_MAX));
-/** Selects a recovery window: that of the bucket with this id, or the cluster's default. */
+/** Whose retention of deleted versions to change: one bucket's, by id, or the cluster default. */
 const windowScope = z.union([hexId, z.literal(DEFAULT_WINDOW)]);
 /** An encrypted secret in base64url, as `encryptText` returns it. Needs no escapes in JSON. */
 const ciphertext = z.string().regex(/^[\w-]{16,4096}$/);
@@ -132,28 +132,28 @@ export const ROOT_ARGS = {
     without: z.array(name).max(10).optional(),
   }),
   /**
-   * Marks the bucket as being deleted, and returns the attempt's fencing token (`mark`), or the
-   * existing one. With `isDeleting` false, cancels the attempt `mark`, unless another replaced it.
+   * Marks the bucket as being deleted, unless it already is, and returns the deletion's fencing
+   * token. With `isDeleting` false, cancels the deletion, but only if its token equals `mark`.
    */
   MarkBucketDeleting: z.discriminatedUnion('isDeleting', [
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(true) }),
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
   ]),
   /**
-   * Removes a bucket once all index groups are fenced for the deletion attempt `mark` and found
-   * empty. With a recovery window, the bucket's record is kept. Idempotent. Errors:
+   * Removes a bucket, after the deletion attempt with the id `mark` has blocked all writes and
+   * found it empty. If the bucket can be undeleted, its record is kept. Idempotent. Errors:
    * INVALID_ARGUMENT if the attempt was cancelled.
    */
   RemoveBucket: z.strictObject({
     name,
     bucketId: hexId,
     mark: count,
-    /** True when the bucket's recovery window held no version after the bucket was fenced. */
+    /** True if the bucket had no recoverable deleted versions once its writes were blocked. */
     isEmpty: z.literal(true).optional(),
   }),
   /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
   UndeleteBucket: z.strictObject({ name, bucketId: hexId }),
-  /** Drops a deleted bucket's record if its recovery window has ended at this log entry's time. */
+  /** Drops a deleted bucket's record, if the period in which it can be undeleted has ended. */
   ForgetBucket: z.strictObject({ bucketId: hexId }),
   /**
    * Sets how long a live or deleted bucket's removed versions stay recoverable. Null `days` selects
@@ -165,18 +165,18 @@ export const ROOT_ARGS = {
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
   /**
-   * Sets a recovery window for a caller without the cluster secret. Shortening it is delayed, and
-   * any other change applies at once. Since apply version 28. Errors: BUCKET_NOT_FOUND.
+   * Sets how long deleted versions stay recoverable, for a caller without the cluster secret. Only
+   * a reduction is delayed before it applies. Since apply version 28. Errors: BUCKET_NOT_FOUND.
    */
   RequestRecoveryWindow: z.strictObject({
     scope: windowScope,
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
-  /** Shortens a recovery window once the request's delay has passed, ignoring clock jumps. */
+  /** Applies a pending request to keep deleted versions for less time, once its delay is over. */
   ApplyPendingWindow: z.strictObject({ scope: windowScope }),
   /**
-   * Asks the curator for a rewind, as a scan. Returns the running one if it has the same time and
-   * prefix. Errors: BUCKET_NOT_FOUND; ALREADY_EXISTS while another runs.
+   * Starts restoring a bucket's keys to their state at `toMs`, in the background. Idempotent while
+   * it runs. Errors: BUCKET_NOT_FOUND; ALREADY_EXISTS while a different restore runs.
    */
   BeginRewind: z.strictObject({ bucket: name, bucketId: hexId, toMs: count, prefix: text }),
   /**
@@ -197,24 +197,27 @@ export const ROOT_ARGS = {
   SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
   /** Seals a placement group, and sets the disk to which one of its shard slots moves. */
   BeginBackfill: slotMove,
-  /** Completes a backfill. The placement group reopens, unless it was made for a zone outage. */
+  /** Ends a move to a new disk. The group takes writes again, unless made for a zone outage. */
   FinishBackfill: slotMove,
   /**
    * Accepts data loss: lets a placement group replace these disks, although too few shards survive
    * to rebuild their contents. Errors: NOT_FOUND; PRECONDITION_FAILED when a disk has returned.
    */
   AcceptGroupLoss: z.strictObject({ pgId: count, diskIds: z.array(name).max(SHARDS_PER_BLOB_MAX) }),
-  /** Marks an old erasure profile's placement group empty. Errors: NOT_FOUND, INVALID_ARGUMENT. */
+  /**
+   * Records that a placement group with an outdated erasure profile no longer holds any object.
+   * Errors: NOT_FOUND, INVALID_ARGUMENT.
+   */
   ConfirmConverted: z.strictObject({ pgId: count }),
-  /** Replaces the cluster map's usage figures for shard slots and disks. */
+  /** Updates the bytes used per placement group and per disk in the cluster map. */
   ReportUsage: usageReport,
-  /** Removes an empty, sealed placement group made for an outage, an old profile or one zone. */
+  /** Removes an obsolete placement group, which must be empty and closed to writes. */
   RemoveGroup: z.strictObject({ pgId: count }),
   /**
-   * Sets what an operator wants for a disk, a node or a zone; null puts it back into service.
-   * `others` are the keys of the other intents that the author has seen, ascending, because the
-   * zone condition depends on all intents. Errors: NOT_FOUND; PRECONDITION_FAILED when the other
-   * intents have changed; INVALID_ARGUMENT with `detail.reason` when too few zones would remain.
+   * Sets an operator's intent for a disk, node or zone; a null `kind` returns it to service.
+   * `others` lists the sorted keys of all other intents that the caller saw, because intents that
+   * are safe alone may be unsafe together. Errors: NOT_FOUND; PRECONDITION_FAILED if `others` is
+   * outdated; INVALID_ARGUMENT with `detail.reason` when too few zones would remain.
    */
   SetIntent: z.strictObject({
     scope: z.enum(['disk', 'node', 'zone']),
@@ -227,12 +230,12 @@ export const ROOT_ARGS = {
    * INVALID_ARGUMENT when a slot is still or again on the disk, or when the disk is not leaving.
    */
   ConfirmDrained: z.strictObject({ diskId: name }),
-  /** Records that a sealed placement group from the cluster's one-zone phase holds no object. */
+  /** Records that a sealed placement group, created when the cluster had one zone, is empty. */
   ConfirmEmptied: z.strictObject({ pgId: count }),
   /**
-   * Removes a disk, or a node with its disks, from the map. It must be gone, and verified empty,
-   * lost, or given up by an operator. Idempotent. Errors: INVALID_ARGUMENT with `detail.reason`
-   * when it still has a shard slot, is still present, or may hold unchecked data.
+   * Removes a disk, or a node with its disks, from the map. Idempotent. Errors: INVALID_ARGUMENT
+   * with `detail.reason` if it is still present, if a placement group uses it, or if it may hold
+   * data, that is, it was not verified empty, declared lost, or given up by an operator.
    */
   RemoveDisk: z.strictObject({ diskId: name }),
   RemoveNode: z.strictObject({ nodeId: name }),
@@ -276,19 +279,19 @@ export const ROOT_ARGS = {
       .optional(),
   }),
   /**
-   * Changes the profile of large bodies. The curator then converts the stored ones. Errors:
-   * INVALID_ARGUMENT with `detail.reason` when the zones or the disks cannot hold it.
+   * Changes the erasure code (k+m) of large objects. Existing ones are re-encoded in the
+   * background. Errors: INVALID_ARGUMENT with `detail.reason` if zones or disks do not suffice.
    */
   SetErasureProfile: z.strictObject({ profile }),
-  /** Records that every metadata node applies entries with this version. It never goes back. */
+  /** Raises the state machine version that all metadata nodes use. It never decreases. */
   RaiseApplyVersion: z.strictObject({ applyVersion: count }),
   WantIndexGroups: z.strictObject({ indexGroups: count }),
-  /** Records an index group split. Ignored unless `split` is the current group count plus one. */
+  /** Raises the index group count to `split`. Ignored unless that is the current count plus one. */
   RecordSplit: z.strictObject({ split: count }),
   /**
-   * Compare-and-set of a cluster document: a JSON text that all watchers get. Null means absent. It
-   * is charged to the quota of `account` if given, or else may use the system's reserve. Errors:
-   * PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`, or before the cluster is upgraded.
+   * Compare-and-set of a JSON document that is sent to all cluster map watchers. Null means absent.
+   * It is charged to the quota of `account` if given, or else may use space reserved for the
+   * system. Errors: PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`.
    */
   SetDocument: z.strictObject({
     name: text.refine((value) => value !== ''),
@@ -324,13 +327,16 @@ export const ROOT_ARGS = {
   /** Stores the repair progress for `azimuth status`. Sent by the curator that holds the lease. */
   ReportRepair: z.strictObject({ report: repairReport }),
   /**
-   * Checkpoints a placement group's consistency check. Errors: PRECONDITION_FAILED when an event
-   * has required a new pass meanwhile, or the group is gone.
+   * Saves the progress of a placement group's consistency check. Errors: PRECONDITION_FAILED if the
+   * check's `revision` is outdated, or the group is gone.
    */
   SaveGroupCheck: groupCheck,
-  /** A no-op logged after object writes, because rollback detection compares only root logs. */
+  /**
+   * A no-op that advances the root log after object writes, which go to other Raft logs. Nodes
+   * detect a rollback by comparing root logs only, so they would otherwise miss lost writes.
+   */
   MarkHistory: z.strictObject({}),
-  /** Accepts a jump of the wall clock, which must show about `wallMs` now. */
+  /** Makes cluster time follow a jump of the leader's wall clock, if that shows about `wallMs`. */
   AcceptClock: z.strictObject({ wallMs: count }),
   /** Asks the curator to verify every placement group. Returns the leader's time. */
   RequestVerification: z.strictObject({}),
@@ -345,9 +351,8 @@ export const ROOT_ARGS = {
     purpose: purpose.refine((each): boolean => each !== 'rewind'),
   }),
   /**
-   * Checkpoints a bucket scan. `revision` is that of the record from which the author resumed.
-   * Errors: NOT_FOUND when the bucket was removed; PRECONDITION_FAILED when another curator has
-   * stored its progress meanwhile.
+   * Saves a bucket scan's progress, if its record is still at `revision`. Errors: NOT_FOUND when
+   * the bucket was removed; PRECONDITION_FAILED when another curator has saved meanwhile.
    */
   SaveBucketScan: z
     .strictObject({
@@ -365,13 +370,13 @@ interface RootResults {
   readonly CreateBucket: BucketRecord;
   readonly CommitIdentities: { readonly revision: number };
   readonly MarkBucketDeleting: { readonly mark: number };
-  /** `dueMs` is when the new recovery window takes effect; null if it did so at once. */
+  /** `dueMs` is when the new retention of deleted versions takes effect; null if immediately. */
   readonly RequestRecoveryWindow: { readonly dueMs: number | null };
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
   /**
-   * The lease and two times, which default to the log entry's time. `trustedMs` excludes forward
-   * clock jumps that the cluster has not accepted. `elapsedMs` excludes all jumps and downtime.
+   * The lease and two clock readings, both by default the log entry's time. `trustedMs` has surely
+   * been reached, even if clocks jumped ahead. `elapsedMs` excludes all clock jumps and downtime.
    */
   readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number; readonly elapsedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };

@@ -46,7 +46,7 @@ export function checkDeletePrecondition(
 }
 
 /**
- * Checks that the version's fields that authorization used (`decidedOn`) have not changed since.
+ * Checks that `target` still matches `decidedOn`, the state against which the write was authorized.
  *
  * @throws StoreError VERSION_CHANGED
  */

@@ -6,9 +6,9 @@ import { indexGroupOfSlot } from '@azimuth/placement';
 import type { BlobId } from '@azimuth/placement';
 
 /**
- * Creates a blob id: 16 bytes as hex with 1 byte index slot, 6 bytes creation time (ms) and 9
- * random bytes. The id alone therefore tells a garbage collector which index group may reference
- * the blob, and how old the blob is.
+ * Creates a blob id of 16 bytes, as hex: the object key's hash partition (`indexSlot`, 1 byte), the
+ * creation time in ms (6) and random bytes (9). From the id alone, garbage collection can tell the
+ * blob's age and which index group may reference it.
  */
 export function newBlobId(indexSlot: number, nowMs: number, random: Random): BlobId {
   assert(indexSlot >= 0 && indexSlot < 256, 'index slot out of range');
@@ -19,7 +19,7 @@ export function newBlobId(indexSlot: number, nowMs: number, random: Random): Blo
   return bytes.toString('hex');
 }
 
-/** Returns the smallest possible blob id with this index slot and creation time. */
+/** Returns the smallest blob id with this index slot (object key hash) and creation time. */
 export function blobIdBefore(indexSlot: number, timeMs: number): BlobId {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   return `${hex(indexSlot, 2)}${hex(timeMs, 12)}`.padEnd(32, '0');
@@ -46,16 +46,13 @@ export function isBlobId(text: string): boolean {
   return /^[0-9a-f]{32}$/.test(text);
 }
 
-/**
- * Returns the index slot of a key, where its versions are stored. It is the first byte of
- * SHA-256(bucketId ‖ 0 ‖ key).
- */
+/** Returns a key's hash slot in the object index: the first byte of SHA-256(bucketId ‖ 0 ‖ key). */
 export function indexSlotOfKey(bucketId: string, key: string): number {
-  // Take the digest in hex, because a buffer for one byte would cost more than the hash.
+  // Take the digest as hex, because allocating a Buffer would cost more than the hashing.
   return Number.parseInt(hash('sha256', `${bucketId}\0${key}`, 'hex').slice(0, 2), 16);
 }
 
-/** Returns the only one of `indexGroups` groups that has the versions of a key. */
+/** Returns the name of the index group that holds a key, given the number of index groups. */
 export function indexGroupOfKey(
   { bucketId, key }: { readonly bucketId: string; readonly key: string },
   indexGroups: number,

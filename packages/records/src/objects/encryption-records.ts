@@ -5,40 +5,40 @@ export type EncryptionMode = (typeof ENCRYPTION_MODES)[number];
 
 export interface VersionEncryption {
   readonly mode: EncryptionMode;
-  /** The data key in base64, wrapped by the bucket key, else by the KMS key or the client's key. */
+  /** The data key in base64. Wrapped by `bucketKey` if set, otherwise by the KMS or SSE-C key. */
   readonly wrappedKey: string;
-  /** The index of the wrapping bucket key in the bucket's key list. */
+  /** If a bucket key encrypts the data key: its index in the bucket's list of keys. */
   readonly bucketKey?: number;
   /** ARN of the KMS key of SSE-KMS and DSSE-KMS. */
   readonly keyArn?: string;
   /** The client's encryption context. */
   readonly context?: Readonly<Record<string, string>>;
   /**
-   * Set for a replica with SSE-C, which keeps the ciphertext of its source (R-25): the id of the
-   * bucket to which the wrapped key and the chunks are bound. It gives no access to that bucket.
+   * Set for an SSE-C replica, which keeps its source's ciphertext (R-25). The source bucket's id
+   * was an input of the encryption, so decryption needs it. It grants no access to that bucket.
    */
   readonly sourceBucketId?: string;
 }
 
 /** A section of an object's body that one request encrypted. A body is a sequence of them. */
 export interface EncryptedStream {
-  /** The stream's multipart part number, or else its index from 0. Ascending within a body. */
+  /** Orders an object's encrypted sections: the multipart part number, or else an index from 0. */
   readonly number: number;
   /** Length of the stream's plaintext. */
   readonly sizeBytes: number;
-  /** 8 random bytes in hex. A part that is uploaded again has the same key, but other nonces. */
+  /** 8 random bytes (hex) that start each AES-GCM nonce, so a re-uploaded part reuses none. */
   readonly nonce: string;
   /** Set for a compressed stream: the number of bytes of the object that it holds. */
   readonly plainBytes?: number;
 }
 
-/** Most encrypted streams per request: a POST form upload writes two, all others one. */
+/** Most separately encrypted sections in one request's body. Only POST form uploads use two. */
 export const REQUEST_STREAMS_MAX = 2;
 
 export const CHUNK_TAG_BYTES = 16;
 /**
- * A stream consists of chunks of this many bytes, each followed by its tag. With its tag, a chunk
- * fills one block of the erasure code, so a small range needs one disk (docs/decisions/0034).
+ * Plaintext bytes per encrypted chunk. With its authentication tag, a chunk fills one block of the
+ * erasure code, so a small range read needs only one disk (docs/decisions/0034).
  */
 export const CHUNK_PLAIN_BYTES = 256 * 1024 - CHUNK_TAG_BYTES;
 
@@ -51,7 +51,7 @@ export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes
   );
 }
 
-/** Concatenates the encrypted streams of several bodies, to spread into the joined body. */
+/** Returns the `streams` field for the concatenation of `bodies`; `{}` if none is encrypted. */
 export function joinedStreams(
   bodies: readonly { readonly streams?: readonly EncryptedStream[] }[],
 ): { readonly streams?: readonly EncryptedStream[] } {

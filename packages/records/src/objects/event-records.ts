@@ -34,19 +34,19 @@ export interface VersionEvent {
   readonly versionId: string;
   readonly sequence: number;
   readonly timeMs: number;
-  /** Set when lifecycle made the change, and no client (L-24). */
+  /** Set when a lifecycle rule made the change, rather than a client (L-24). */
   readonly cause?: 'lifecycle';
   readonly details?: EventDetails;
   /** True when a split has moved the key to another index group, whose log has this event too. */
   readonly isMoved?: true;
 }
 
-/** Name prefix of notification consumers. While a bucket has one, its events carry details. */
+/** Name prefix of notification consumers. With one, a bucket's events also log size, ETag, etc. */
 export const DETAILED_CONSUMER = 'notify:';
 
 /**
- * Name prefix of the event log consumers that a bucket's listening clients share. The extra colon
- * avoids clashes with notification targets, whose names have none.
+ * Name prefix of the event log consumers that serve ListenBucketNotification. The extra colon
+ * avoids clashes with notification targets, whose names cannot contain one.
  */
 export const LISTENER_CONSUMER = `${DETAILED_CONSUMER}:listeners:`;
 
@@ -58,9 +58,9 @@ export function isListenerConsumer(name: string): boolean {
 export const REPLICATION_CONSUMER = 'replication:';
 /** Name of the lease whose holder, a gateway, sends notifications, inventories and audits. */
 export const REPORTS_LEASE = 'reports';
-/** The kind of the root documents that pause background jobs. */
+/** The type of metadata record that pauses a background job. */
 export const PAUSED_JOB = 'paused-job';
-/** The document kind with which a job's leader asks other processes to share the work. */
+/** The type of metadata record by which a job's leader asks other processes to share the work. */
 export const CALL_FOR_HELP = 'call-for-help';
 
 /** The facts for a notification. The version may be gone by the time of its delivery. */
@@ -75,12 +75,11 @@ export interface EventDetails {
   readonly request?: EventRequest | undefined;
   /** Set for `lock-changed`: the new retention. */
   readonly retention?: Retention | undefined;
-  /** Set for the events of an upload. */
   readonly uploadId?: string | undefined;
   readonly partNumber?: number | undefined;
 }
 
-/** The S3 request behind a change. Any index command may carry it in the argument `request`. */
+/** The S3 request that caused a change to an object, as recorded in the bucket's event log. */
 export interface EventRequest {
   readonly operation: string;
   readonly requestId: string;
@@ -93,7 +92,7 @@ export interface EventLogSummary {
   readonly bucketId: string;
   /** Position of the oldest event in the log. A consumer before it has missed events. */
   readonly first: number;
-  /** Position of the next event. */
+  /** The position that the next event appended to the log will get. */
   readonly next: number;
   readonly consumers: readonly {
     readonly name: string;
@@ -102,10 +101,9 @@ export interface EventLogSummary {
   }[];
 }
 
-/** Selects the event logs that a query returns, to keep polling cheap. */
 export interface EventLogFilter {
-  /** Only logs with a consumer whose name begins with this. */
+  /** Selects only the event logs that have a consumer whose name starts with this prefix. */
   readonly consumerPrefix?: string | undefined;
-  /** Only logs that belong to a listed `owner` and have unhandled events for its `consumer`. */
+  /** Only logs where, for some pair, `owner` owns the bucket and `consumer` has events pending. */
   readonly waitingFor?: readonly (readonly [owner: string, consumer: string])[] | undefined;
 }

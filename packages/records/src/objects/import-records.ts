@@ -5,7 +5,7 @@ import { hasApplyVersion } from '../cluster/apply-version';
 /** The lease of the gateway that runs the import. */
 export const IMPORT_LEASE = 'import';
 
-/** Sort keys (`sequence`) per millisecond, which order a key's versions with equal timestamps. */
+/** Sequence numbers available per millisecond, to order a key's versions with equal timestamps. */
 export const SEQUENCES_PER_MS = 2 ** 11;
 export const SEQUENCES_PER_POSITION = 2 ** 3;
 
@@ -18,9 +18,12 @@ export interface ImportedOrigin {
   readonly lastModifiedMs: number;
   /** The version's sort key. The importer sets it, as only a source listing shows the order. */
   readonly sequence: number;
-  /** The sequence of the previously imported `null` version that this version replaces. */
+  /** The sort key of the previously imported version with id `null` that this one overwrites. */
   readonly replaces?: number | undefined;
-  /** Replaces a future-dated `lastModifiedMs` in point-in-time reads. Since apply version 28. */
+  /**
+   * The creation time that point-in-time reads use if `lastModifiedMs` was in the future at import.
+   * Set only once the whole cluster runs state machine version 28 (`APPLY_VERSION`) or later.
+   */
   readonly existsSinceMs?: number;
 }
 
@@ -37,14 +40,14 @@ export interface KeyReport {
 /** The per-key import state that an index group keeps while a bucket is imported. */
 export interface ImportedKey {
   readonly key: string;
-  /** When the key was closed to the import, because a client deleted or changed a version. */
+  /** When a client deleted or changed a version. From then on the import leaves the key alone. */
   readonly sealedMs?: number | undefined;
   readonly report?: KeyReport | undefined;
 }
 
 /**
- * A key's state during an import. `following`: it mirrors the source. `written`: a client has added
- * a version, and older ones may still arrive. `sealed`: closed to the import.
+ * A key's state during an import. `following`: it mirrors the source. `written`: a client added a
+ * version, so only older ones are still imported. `sealed`: the import may no longer change it.
  */
 export type KeyState = 'following' | 'written' | 'sealed';
 
@@ -64,7 +67,10 @@ export function isNumericVersionId(versionId: string): boolean {
   return NUMERIC_VERSION_ID.test(versionId);
 }
 
-/** True once no metadata node runs 1.0, whose state would diverge on a numeric version id. */
+/**
+ * True once all metadata nodes accept imported all-digit version ids. Release 1.0 rejects them, so
+ * storing one earlier would make the replicas diverge.
+ */
 export function storesNumericIds(settings: { readonly applyVersion?: number }): boolean {
   return hasApplyVersion(settings, NUMERIC_IDS_APPLY_VERSION);
 }

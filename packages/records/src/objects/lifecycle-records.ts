@@ -44,7 +44,7 @@ export interface VersionTiering {
   readonly transitionedMs?: number | undefined;
   /** The version's INTELLIGENT_TIERING tier. Absent means FREQUENT_ACCESS. */
   readonly accessTier?: AccessTier | undefined;
-  /** Only for INTELLIGENT_TIERING: the first read on the last day that had one. */
+  /** When the version was last read, updated at most once a day. Only for INTELLIGENT_TIERING. */
   readonly accessedMs?: number | undefined;
   readonly restore?: Restore | undefined;
 }

@@ -111,7 +111,7 @@ export function listEntryOf(key: string, fields: ListFields): ListEntry {
   };
 }
 
-/** Decodes the `rows` of a page of versions. Every entry has its head. */
+/** Decodes the `rows` of one page of a version listing. */
 export function decodeVersionRows(rows: Uint8Array): ListVersionEntry[] {
   return (decodeRecord(rows) as readonly VersionRow[]).map(([key, fields, others]) => ({
     key,
@@ -129,7 +129,7 @@ export function decodeVersionRows(rows: Uint8Array): ListVersionEntry[] {
   }));
 }
 
-/** Returns the head of a stored version. */
+/** Assembles a version's metadata from its stored field tuples. */
 export function headOfFields(key: string, fields: ListFields, others: OtherFields): VersionHead {
   const checksum =
     fields[6] === null || fields[7] === null || others[7] === null

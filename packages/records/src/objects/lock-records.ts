@@ -5,7 +5,7 @@ export const RETENTION_MODES = ['GOVERNANCE', 'COMPLIANCE'] as const;
 /** Protects a version until a time. Only GOVERNANCE can be bypassed (O-12, O-13). */
 export interface Retention {
   readonly mode: (typeof RETENTION_MODES)[number];
-  /** The retain-until date; 0 while an event hold is on and no client has set a date. */
+  /** The retain-until date; 0 if none was set and only `eventHold` protects the version. */
   readonly untilMs: number;
   readonly eventHold?: EventHold;
 }
@@ -13,16 +13,16 @@ export interface Retention {
 export const PERIOD_UNITS = ['Days', 'Years'] as const;
 export const PERIOD_DAYS_MAX = 36_500;
 
-/** A period in the unit in which the client gave it. */
+/** An Object Lock retention period, in days or years as the client gave it. */
 export interface LockPeriod {
   readonly unit: (typeof PERIOD_UNITS)[number];
   readonly count: number;
 }
 
-/** An Object Lock hold that retains a version while on, and for a period after release (O-28). */
+/** Object Lock that protects a version until released, and for a set period after that (O-28). */
 export interface EventHold extends LockPeriod {
   readonly isOn: boolean;
-  /** When the event hold last changed. Between regions, the last writer wins. */
+  /** When this hold was last changed. If regions disagree, the latest change wins. */
   readonly changedMs: number;
 }
 
@@ -34,7 +34,7 @@ export interface EventHold extends LockPeriod {
  */
 export type LegalHold = Readonly<Record<string, number>>;
 
-/** A {@link LegalHold} takes counters from at most this many regions. */
+/** Maximum number of regions that one version's {@link LegalHold} tracks. */
 export const HOLD_REGIONS_MAX = 32;
 
 export interface VersionLock {
@@ -52,11 +52,11 @@ export interface DefaultRetention {
 
 /** The caller of a command that Object Lock can reject. */
 export interface Actor {
-  /** The ARN of a client or a replication user, or `lifecycle`. */
+  /** Who made the request: the caller's ARN, or `lifecycle` for a lifecycle rule. */
   readonly name: string;
-  /** True when the gateway has seen both the bypass header and the permission (O-12). */
+  /** True if the caller sent `x-amz-bypass-governance-retention` and is permitted to (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Daily limit on Object Lock audit entries. Set when the bucket owner has a version quota. */
+  /** Daily limit on the entries that the bucket's owner may add to the Object Lock audit log. */
   readonly allowance?: TrailAllowance;
 }
 
@@ -66,7 +66,7 @@ export interface TrailAllowance {
   readonly entriesPerDay: number;
 }
 
-/** An audit record: an Object Lock decision about a version, or a recovery window purge. */
+/** An audit record of an Object Lock decision, or of purging a deleted but recoverable version. */
 export interface LockDecision {
   readonly timeMs: number;
   readonly bucketId: string;
@@ -79,11 +79,11 @@ export interface LockDecision {
   readonly before: VersionLock;
   /** The lock that the command asked for. Empty for `delete`. */
   readonly after: VersionLock;
-  /** Total refusals for the version so far. Set when the audit trail has omitted some. */
+  /** Denied attempts on the version since its last change. Set once only a sample is logged. */
   readonly refusals?: number;
 }
 
-/** Marks a disaster recovery in the audit log. Lock changes after `keptUntilMs` may be lost. */
+/** A disaster recovery in the Object Lock audit log. Changes after `keptUntilMs` may be lost. */
 export interface LockTrailRecovery {
   readonly timeMs: number;
   readonly action: 'recover';
@@ -101,7 +101,7 @@ export interface LockTrailEntry {
   readonly hash: string;
 }
 
-/** The SHA-256 of an entry, in hex. `previousHash` is empty for the first entry. */
+/** The chained SHA-256 (hex) of an Object Lock audit entry. `previousHash` is '' for the first. */
 export function lockTrailHash(previousHash: string, decision: string): string {
   return createHash('sha256').update(previousHash).update(decision).digest('hex');
 }

@@ -49,10 +49,7 @@ export interface MissingShards {
   readonly shardIndexes: readonly number[];
 }
 
-/**
- * One part of a completed multipart upload. It is a range of the body, because a transition may
- * pack several parts into one blob.
- */
+/** One part of a completed multipart upload: a byte range of the object, not tied to a blob. */
 export interface VersionPart {
   readonly partNumber: number;
   readonly sizeBytes: number;
@@ -68,7 +65,7 @@ export interface VersionPart {
 export interface VersionBody {
   readonly inline: Uint8Array | null;
   readonly blobs: readonly BlobRef[];
-  /** Set when the bytes are encrypted. */
+  /** The separately encrypted sections of the data, such as parts. Absent for plaintext. */
   readonly streams?: readonly EncryptedStream[];
   /** Null unless CompleteMultipartUpload created the version. */
   readonly parts: readonly VersionPart[] | null;
@@ -77,12 +74,9 @@ export interface VersionBody {
 /** The fields of a version that HEAD and lists need. */
 export interface VersionHead extends VersionAttributes {
   readonly key: string;
-  /** `null` (the string), 32 characters, or the id that another store gave. Opaque to clients. */
+  /** The string `null`, a 32-character id of ours, or an imported version's original id. */
   readonly versionId: string;
-  /**
-   * Defines the order of the versions of a key: the newest version has the greatest sequence
-   * (V-16). It comes from the time in the id, and can differ a little between regions.
-   */
+  /** Orders the versions of a key within this region: the newest has the greatest (V-16). */
   readonly sequence: number;
   readonly isDeleteMarker: boolean;
   readonly sizeBytes: number;
@@ -94,16 +88,22 @@ export interface VersionHead extends VersionAttributes {
   readonly partsCount: number;
   /** The multipart upload that became this version. A replica has none. */
   readonly uploadId?: string;
-  /** Id of the record with the version's body. Set if it is not `sequence`, or may be shared. */
+  /**
+   * Id of the record that holds or locates the version's data. Defaults to `sequence`, but is
+   * always set if several versions may share that record.
+   */
   readonly bodyId?: number;
-  /** Set for a version that a rewind made: the time at which that rewind began. */
+  /** For a version created by a point-in-time restore of its bucket: when that restore began. */
   readonly rewindMs?: number;
   readonly isImported?: true;
-  /** Replaces `lastModifiedMs` in point-in-time reads, when an import's source future-dated it. */
+  /** For an imported version dated in the future: from when point-in-time reads see it. */
   readonly existsSinceMs?: number;
-  /** True for a delete marker with no object version below it. Set only under a size quota. */
+  /**
+   * True for a delete marker that never hid an object, so it need not stay recoverable once
+   * removed. Set only under a size quota, which it would otherwise use up.
+   */
   readonly hidesNothing?: true;
-  /** The ETag computed from the bytes. Set when `foreignEtag` is shown instead. */
+  /** The ETag that we computed. Set only if clients see an ETag taken over from another store. */
   readonly computedEtag?: string;
 }
 
@@ -115,8 +115,8 @@ export type VersionDraft = VersionAttributes &
   Pick<VersionHead, 'key' | 'sizeBytes' | 'etag' | 'checksum'>;
 
 /**
- * The conditions of a write. Apply checks them against the current version (C-5, C-6, C-10). ETags
- * have no quotes. `*` is the only element if present. Null means absent.
+ * A write's `If-Match` and `If-None-Match`, checked against the current version at commit (C-5,
+ * C-6, C-10). Each is a list of unquoted ETags, exactly `['*']`, or null without the header.
  */
 export interface WritePrecondition {
   readonly ifMatch: readonly string[] | null;
@@ -143,14 +143,14 @@ export interface UploadRecord extends VersionAttributes {
 
 /**
  * The size and digests of a single-part object that is replicated as a multipart upload. If it is
- * sent as ciphertext, `streams` describes its encryption, and parts are plain slices of it (R-25).
+ * sent encrypted, `streams` describes the whole ciphertext, and each part is a byte range (R-25).
  */
 export type WholeBody = Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> &
   Pick<VersionBody, 'streams'>;
 
 type OtherField = Exclude<keyof VersionHead | keyof UploadRecord, keyof VersionAttributes>;
 
-/** The version and upload fields outside `VersionAttributes`. The compiler checks the list. */
+/** All fields of a version or upload that are not part of `VersionAttributes`. */
 const OTHER_FIELDS = {
   bucketId: true,
   key: true,
@@ -179,8 +179,8 @@ const OTHER_FIELDS = {
 const OTHER_FIELD_NAMES: ReadonlySet<string> = new Set(Object.keys(OTHER_FIELDS));
 
 /**
- * Returns the attributes of a head, a draft or an upload. They include attributes that only a later
- * version of this code knows, so that no node drops them during an upgrade.
+ * Extracts the `VersionAttributes` of a version or upload record. Unknown fields are kept, so that
+ * an older node does not drop a newer release's attributes during an upgrade.
  */
 export function attributesOf(record: VersionAttributes): VersionAttributes {
   return fieldsExcept(record, OTHER_FIELD_NAMES) as unknown as VersionAttributes;
@@ -200,7 +200,7 @@ export interface PartRecord extends Pick<VersionBody, 'streams'> {
 export interface BlobOwner {
   readonly bucketId: string;
   readonly key: string;
-  /** The key of the version's body record (see `VersionHead.bodyId`); null for a part. */
+  /** The id under which the version's blob list is stored (its `bodyId`); null for a part. */
   readonly sequence: number | null;
   readonly uploadId: string | null;
   readonly partNumber: number | null;

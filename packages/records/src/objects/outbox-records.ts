@@ -1,24 +1,24 @@
 import type { BlobRef } from './object-records';
 
 interface OutboxTraits {
-  /** First character of the ids and of the stored keys. It is stored, so never change or reuse it. */
+  /** Prefix of this work queue's entry ids and keys. It is persisted: never change or reuse it. */
   readonly letter: string;
   /**
-   * True when a blob has at most one entry of this kind. Another report then extends the entry, and
-   * the entry ends when the blob becomes garbage.
+   * True if this work queue holds at most one entry per blob. Queuing the blob again then merges
+   * into that entry, and the entry is dropped when the blob is no longer referenced.
    */
   readonly isOncePerBlob: boolean;
-  /** What `azimuth status` prints after the number of blobs. */
+  /** Text for `azimuth status` after this work queue's blob count, such as "to repair". */
   readonly todo: string;
 }
 
 /**
- * The kinds of work that follow from commits. An outbox is a work queue and not a log: entries are
- * done out of order, each is retried on its own, and none may be dropped. Changes to versions that
- * others want to follow belong into the event log.
+ * The kinds of background work that commits put into an outbox, a durable work queue. Entries are
+ * done in any order, each is retried on its own, and none may be dropped.
  *
  * To add a kind, append it here, append its counter to `COUNTER_NAMES`, and give the curator a
- * task. Keep the order: replicas compare their changes in the order in which they make them.
+ * task. Never reorder the kinds: the state machine writes in this order, and replicas compare their
+ * sequences of writes to detect divergence.
  */
 export const OUTBOX_KINDS = {
   /**
@@ -26,10 +26,7 @@ export const OUTBOX_KINDS = {
    * placement group's next consistency check.
    */
   repair: { letter: 'r', isOncePerBlob: true, todo: 'to repair' },
-  /**
-   * Rewrite with full redundancy a blob that was stored during an outage. If this entry were lost,
-   * the blob would keep its reduced redundancy forever.
-   */
+  /** Rewrite with full redundancy a blob stored during an outage. Nothing else triggers this. */
   restripe: { letter: 's', isOncePerBlob: true, todo: 'to re-stripe' },
   /**
    * Delete the blob after the curator's grace period, if nothing references it. A lost entry leaves
@@ -47,7 +44,7 @@ export interface OutboxEntry {
   readonly id: string;
   readonly kind: OutboxKind;
   readonly blob: BlobRef;
-  /** Empty when the work concerns the whole blob. */
+  /** The shards to repair. Empty if the entry is for the whole blob. */
   readonly shardIndexes: readonly number[];
   readonly createdMs: number;
 }

@@ -11,21 +11,20 @@ import { ATTRIBUTE_CHECKS } from './version-attributes';
 import type { ReplicaOrigin, VersionAttributes } from './version-attributes';
 
 /**
- * The request header that makes an upload or a DELETE create a replica. It has all attributes of
- * the source version, so that a new attribute needs no change here. Signatures must cover every
- * header whose name begins with `x-amz-`.
+ * The request header that marks an upload or DELETE as replication, and carries the source
+ * version's attributes. Its `x-amz-` prefix forces the request signature to cover it.
  */
 export const REPLICA_HEADER = 'x-amz-azimuth-replica';
 /**
- * The response header that identifies an Azimuth gateway. Any other store would ignore {@link
- * REPLICA_HEADER}, and report success for a copy without its id, order and lock.
+ * The response header that identifies an Azimuth gateway. Any other store would ignore
+ * `REPLICA_HEADER`, and so silently drop a replica's version id, version order and Object Lock.
  */
 export const TAKES_REPLICAS_HEADER = 'x-azimuth-takes-replicas';
-/** The header with the key (base64) that encrypts an ETag, so that a replica gets the same ETag. */
+/** Carries the key (base64) that masks an encrypted object's MD5, so a replica's ETag matches. */
 export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /**
- * A replica with SSE-C arrives as ciphertext (R-25). This header has its `wrappedKey` and its
- * `sourceBucketId`, as JSON.
+ * SSE-C objects are replicated as ciphertext (R-25). This header carries, as JSON, the object's
+ * wrapped data key and the id of the source bucket, which decryption also needs.
  */
 export const WRAPPED_KEY_HEADER = 'x-amz-azimuth-sse-c-key';
 /** The header with the {@link CiphertextFacts} of an SSE-C version or part, as JSON. */
@@ -53,7 +52,7 @@ const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)
 
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };
 
-/** A version being replicated, with the time up to which its bucket is fully replicated. */
+/** A version being replicated, with the replication status fields that are sent along with it. */
 export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs' | 'isRepair'>;
 
 /**
@@ -79,7 +78,7 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
 }
 
-/** Decodes the replica header; null if invalid. It is untrusted, so unknown fields are invalid. */
+/** Decodes the header with a replicated version's attributes. Null for bad or unknown fields. */
 export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   const fields = parseFields(text);
   if (!hasOnly(fields, SENT_FIELDS) || fields['replica'] === undefined) return null;
@@ -88,7 +87,7 @@ export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   return attributesOf(fields as unknown as VersionAttributes) as ReplicaAttributes;
 }
 
-/** Returns the source's size, ETag and checksum from a replica header; null if absent or bad. */
+/** Parses the source object's size, ETag and checksum from a replication header, or gives null. */
 export function decodeWholeBody(text: string): WholeBody | null {
   const fields = parseFields(text);
   const whole = isDictionary(fields) ? fields['whole'] : null;

@@ -8,14 +8,14 @@ export const RECOVERY_WINDOW: DocumentKind<number> = 'recovery-window';
 export const DEFAULT_WINDOW = 'default';
 export const WINDOW_DAYS_MAX = 3_650;
 
-/** A request to shorten a recovery window. It takes effect after the current window's length. */
+/** A request to shorten how long deleted data is kept. If that is now N days, it waits N days. */
 export interface PendingWindow {
   /** The recovery window's new length. Null gives a bucket the default. */
   readonly days: number | null;
   readonly requestedMs: number;
 }
 
-/** Pending requests to shorten a recovery window, by bucket id or {@link DEFAULT_WINDOW}. */
+/** Delayed cuts in how long deleted data stays recoverable, by bucket id or `DEFAULT_WINDOW`. */
 export const PENDING_WINDOW: DocumentKind<PendingWindow> = 'pending-window';
 
 /** The time interval over which a `ChangeCount` aggregates overwrites and deletes. */
@@ -23,13 +23,13 @@ export const CHANGE_COUNT_MS = 60_000;
 /** Most keys in a multi-key command, so that it does not delay other commands for long. */
 export const KEYS_PER_COMMAND_MAX = 100;
 
-/** What a command needs to record history, in a bucket with versioning or a recovery window. */
+/** What a write needs to record its change for point-in-time reads and restores of the bucket. */
 export interface Tracking {
-  /** The bucket owner, whose quota is charged for the history records. */
+  /** The bucket owner, whose quota is charged for recording overwrites and deletes. */
   readonly account: string;
   /** An access key id, or `anonymous`, `lifecycle`, `rewind` or the name of a service. */
   readonly author: string;
-  /** True when the bucket has a recovery window, which then keeps what the command removes. */
+  /** True if the bucket keeps overwritten and deleted versions recoverable for some days. */
   readonly hasWindow: boolean;
 }
 
@@ -44,7 +44,7 @@ export function isTracking(value: unknown): boolean {
 
 export interface PointInTime {
   readonly timeMs: number;
-  /** False treats the versions in the recovery window as gone. */
+  /** True to include versions that are deleted but still recoverable. */
   readonly withKept: boolean;
 }
 
@@ -56,7 +56,7 @@ export interface RemovedVersionId {
   readonly serial: number;
 }
 
-/** The overwrites and deletes of one author in one {@link CHANGE_COUNT_MS}. */
+/** Counts overwrites and deletes by one access key or service in one {@link CHANGE_COUNT_MS}. */
 export interface ChangeCount {
   readonly author: string;
   readonly firstMs: number;
@@ -72,15 +72,15 @@ export interface ChangeCount {
 export type RewindStep = { readonly key: string } & (
   | {
       /**
-       * Why the key is skipped. `keep`: it is unchanged since the target time. `gone`: its old
-       * version was permanently deleted. `written`: it was changed after the rewind began.
+       * Why a point-in-time restore skips the key. `keep`: unchanged since the target time. `gone`:
+       * its old version was permanently deleted. `written`: changed after the restore began.
        */
       readonly action: 'keep' | 'gone' | 'written';
     }
   | {
       readonly action: 'restore' | 'remove';
       readonly sizeBytes: number;
-      /** The change to apply; null when this rewind has already applied it. */
+      /** The change to make to the key; null if this point-in-time restore already made it. */
       readonly change: RewindChange | null;
     }
 );
@@ -88,7 +88,7 @@ export type RewindStep = { readonly key: string } & (
 export interface RewindChange {
   /** The sequence of the current version; 0 when the key has none. */
   readonly currentSequence: number;
-  /** The version to restore; null deletes the key. `serial` is set if that version was deleted. */
+  /** The version to restore; null to delete. `serial` is the log index of its removal, if any. */
   readonly source: {
     readonly versionId: string;
     readonly sequence: number;

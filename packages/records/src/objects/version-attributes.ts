@@ -18,11 +18,10 @@ import { HOLD_REGIONS_MAX, PERIOD_DAYS_MAX, PERIOD_UNITS, RETENTION_MODES } from
 import type { VersionLock } from './lock-records';
 
 /**
- * Everything that a version has because of the request that wrote it, and not because of its bytes.
+ * The attributes of an object version that come from its write request, rather than from its bytes.
  *
- * Drafts, uploads, commands, stored records and heads carry the attributes as a whole and do not
- * list them. So a new attribute is declared only here, with its check. It must be optional, because
- * older versions do not have it. A leader refuses an attribute that it does not know.
+ * Other types embed this one, so declare and validate a new attribute only in this file. It must be
+ * optional, because older versions lack it. A Raft leader refuses attributes unknown to it.
  */
 export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly storageClass: string;
@@ -44,9 +43,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly replica?: ReplicaOrigin;
   /** The replication state by destination bucket name. Absent when no rule matched the version. */
   readonly replication?: Readonly<Record<string, ReplicationState>>;
-  /**
-   * The last change of tags, ACL or lock (V-23), if any. Across regions, the last tags or ACL win.
-   */
+  /** When and in which region the tags, ACL or lock last changed (V-23), if ever. */
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
   readonly isByLifecycle?: true;
@@ -62,34 +59,31 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
  */
 export const REPLICA_AHEAD_MS_MAX = 24 * 3_600_000;
 
-/** The identity of a replica's source version, and data that travels with the copy. */
+/** Identifies a replica's source version, and carries the source's replication progress. */
 export interface ReplicaOrigin {
   /** Name of the region where the version was written. */
   readonly region: string;
   readonly versionId: string;
-  /** The source version's sort key. Needed only for the id `null`, which has no time (R-17). */
+  /** Orders the version within its key. Version ids other than `null` also encode this (R-17). */
   readonly sequence: number;
   readonly lastModifiedMs: number;
-  /** When this region stored the replica. The metadata sets it. */
+  /** When this region stored the replica. Set by the metadata state machine, not the sender. */
   readonly receivedMs?: number;
-  /**
-   * All changes that the source region acknowledged before this time have been replicated. This
-   * time is piggybacked on a replica, but stored with the bucket.
-   */
+  /** All of the bucket's changes that the source acknowledged before this time are replicated. */
   readonly completeMs?: number;
   /**
-   * When the source region last found that copies were lost. Invalidates the recovery points up to
-   * this time. Like `completeMs`, it is stored with the bucket.
+   * When the source region last found that replicas were lost. Its earlier reports of complete
+   * replication no longer hold. Stored with the bucket, not with the version.
    */
   readonly revokedMs?: number;
   /**
-   * The replica horizon of the bucket: the time up to which the operator of this region accepts
-   * future-dated replicas. Only the receiving gateway sets it. It is not stored with the version.
+   * The operator allows replicas with timestamps up to this time, even if it is in the future. Only
+   * the receiving gateway sets it. It is not stored with the version.
    */
   readonly horizonMs?: number;
   /**
-   * Allows a numeric version id. Release 1.0 rejected those, and its log entries must replay the
-   * same way. Only the receiving gateway sets this flag. It is not stored with the version.
+   * Allows a numeric version id. Log entries from release 1.0 lack this flag, so on replay they
+   * still reject such ids. Only the receiving gateway sets it. It is not stored with the version.
    */
   readonly hasNumericId?: true;
   /** True when replication restores a version that the destination had deleted. Not stored. */
@@ -105,11 +99,11 @@ export interface ReplicationState {
   readonly reason?: string;
   /** True for a PENDING copy that has missed the threshold of Replication Time Control (R-14). */
   readonly isOverdue?: true;
-  /** True from the request of `verify --repair` until the copy is COMPLETED (R-27). */
+  /** True while the version is being replicated again for `verify --repair` (R-27). */
   readonly isRepair?: true;
   /**
-   * The ids that a plain S3 store gave to the last {@link COPY_IDS_MAX} copies, oldest first. An
-   * update adds its ids to these. Delete markers have none.
+   * The version ids that a third-party destination assigned each time this version was sent: the
+   * last {@link COPY_IDS_MAX}, oldest first. Updates append. Absent for delete markers.
    */
   readonly copyIds?: readonly string[];
 }
@@ -122,7 +116,7 @@ export interface AttributeChange {
   readonly region: string;
 }
 
-/** The check of each attribute, before a command with it is logged. */
+/** A validator for each attribute. They run before a command enters the Raft log. */
 export const ATTRIBUTE_CHECKS: {
   readonly [Name in keyof VersionAttributes]-?: (value: unknown) => boolean;
 } = {

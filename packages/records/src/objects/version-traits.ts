@@ -1,6 +1,6 @@
 import type { VersionHead } from './object-records';
 
-/** The fields of a version that permissions depend on. Tags and ACL change in place (V-23). */
+/** The fields of an object version that authorization depends on (V-23). */
 export type VersionTraits = Pick<VersionHead, 'isDeleteMarker' | 'owner' | 'tags' | 'acl'>;
 
 export function traitsOf({ isDeleteMarker, owner, tags, acl }: VersionTraits): VersionTraits {

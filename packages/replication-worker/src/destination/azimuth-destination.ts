@@ -24,7 +24,7 @@ import type { DestinationAddress, RemoteResponse } from './remote-bucket';
 const DEFAULT_SIZES = {
   /** Versions from this size on use a multipart upload, so that an interrupted copy can resume. */
   inPartsBytesMin: 64 * 1024 ** 2,
-  /** Part size (320 parts for 5 GiB). Parts that another release sized differently are resent. */
+  /** Part size. A resumed upload resends any parts that were uploaded with another size. */
   partBytes: 16 * 1024 ** 2,
 };
 /** The object key of probe requests. Nothing is ever stored under it. */
@@ -62,7 +62,7 @@ export class AzimuthDestination implements Destination {
     } catch (error) {
       const isDenied = error instanceof DestinationError && error.reason.endsWith('NotPermitted');
       if (!isDenied || content.ciphertext === undefined) throw error;
-      // The denial may apply only to SSE-C. If the destination still works, fail just this version.
+      // The destination may deny only SSE-C writes. If it otherwise works, fail just this version.
       await this.check(signal);
       throw new DestinationError('version', error.reason, error);
     }
@@ -124,13 +124,13 @@ export class AzimuthDestination implements Destination {
   }
 
   /**
-   * Tests whether the destination accepts versions dated `timeMs`, which may be in its future. A
-   * probe PUT carries it in `changed`, which every Azimuth release validates before the body.
+   * Tests whether the destination accepts versions dated `timeMs`, with a PUT whose wrong digest
+   * keeps it from being stored. Every Azimuth release checks the time before the digest.
    */
   async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
     const response = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
     if (response.code === 'InvalidArgument') return false;
-    // Tolerate AccessDenied: a policy may deny the probe's object key but allow the real ones.
+    // Tolerate AccessDenied: a policy may deny this test PUT's dummy key but allow real keys.
     if (response.code !== 'BadDigest' && response.code !== 'AccessDenied')
       requireDone('PutObject', response);
     return true;
@@ -151,7 +151,7 @@ export class AzimuthDestination implements Destination {
       throw new DestinationError('version', horizonReason(timeMs));
   }
 
-  /** Tests the destination without storing anything, by sending a PUT with a wrong Content-MD5. */
+  /** A dry-run PUT with a wrong Content-MD5. A BadDigest response means that all else was valid. */
   #probe(
     attributes: Pick<VersionHead, 'legalHold' | 'changed'>,
     signal: AbortSignal,

@@ -22,7 +22,7 @@ export function ciphertextHeader({
  * Builds the headers and body that send SSE-C ciphertext. It adds a CRC of the ciphertext, because
  * the stored digests cover only the plaintext (R-20).
  *
- * @param facts null for a slice of a ciphertext that CreateMultipartUpload has described
+ * @param facts ETag, checksum and encryption layout; null if CreateMultipartUpload has sent them
  */
 export async function ciphertextRequest(
   facts: CiphertextFacts | null,

@@ -21,7 +21,7 @@ const NOT_PERMITTED = {
 
 export type SentOperation = keyof typeof NOT_PERMITTED;
 
-/** Scope and failure reason of the S3 error codes that their HTTP status does not classify. */
+/** By S3 error code: what the error affects, and the replication failure reason to report. */
 const CODES: ReadonlyMap<string, readonly [scope: ErrorScope, reason: string]> = new Map([
   ['NoSuchBucket', ['bucket', 'DstBucketNotFound']],
   // The bucket is in another region than the target says.

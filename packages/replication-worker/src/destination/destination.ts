@@ -21,7 +21,7 @@ export interface Destination {
   close(): void;
 }
 
-/** A source version whose copy is its key's current version at the destination. */
+/** A key's current version at the destination, with the source version that it was copied from. */
 export interface TopCopy {
   readonly head: VersionHead;
   /** The copy's version id at the destination; null for a delete marker. */
@@ -38,7 +38,7 @@ export interface VersionContent {
     readonly headers: Readonly<Record<string, string>>;
     readonly dataKey: Pick<DataKey, 'etagKey' | 'md5Of'>;
   };
-  /** Set for a version with SSE-C. `read` then returns the ciphertext of these streams (R-25). */
+  /** Set for an SSE-C version, for which `read` returns the bytes still encrypted (R-25). */
   readonly ciphertext?: {
     readonly wrappedKey: string;
     readonly sourceBucketId: string;

@@ -29,7 +29,7 @@ export function digestHeaders(
   return { ...md5, [`x-amz-checksum-${checksum.algorithm.toLowerCase()}`]: checksum.value };
 }
 
-/** Adds a checksum to bytes for which the source has no digest. */
+/** Appends a CRC32C trailer to a request body, computed while the body is sent. */
 export async function withCrc(
   body: StreamedBody,
 ): Promise<ReturnType<typeof withTrailingChecksum>> {

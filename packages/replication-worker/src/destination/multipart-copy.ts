@@ -18,7 +18,7 @@ export interface SentVersion {
   readonly content: VersionContent;
   /** Headers of CreateMultipartUpload that give the copy its attributes. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Size of the parts when the source has none. */
+  /** The part size to use if the source version was not itself a multipart upload. */
   readonly partBytes: number;
   /** True if a retry can resume the multipart upload, so a failed attempt need not abort it. */
   readonly isContinued: boolean;
@@ -103,8 +103,8 @@ async function sendPart(upload: Upload, part: CopiedPart): Promise<string> {
 }
 
 /**
- * Builds a part's headers and body. Without a stored part digest, the destination verifies the
- * version's full-object CRC. Without that either, each part gets its own CRC (R-20).
+ * Builds a part's headers and body. The destination verifies it by the first available of: the
+ * part's stored digests, the whole object's checksum, or a CRC computed while sending (R-20).
  */
 async function contentOf(
   { head, content, signal }: Upload,

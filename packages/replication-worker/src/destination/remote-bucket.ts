@@ -11,7 +11,6 @@ import { failureOfResponse, failureOfTransfer } from './destination-failure';
 import type { SentOperation } from './destination-failure';
 
 export interface DestinationAddress {
-  /** Name of the destination bucket. */
   readonly bucket: string;
   readonly target: ReplicationTarget;
   /** The decrypted `target.sealedSecretKey`. */
@@ -54,7 +53,7 @@ export class RemoteBucket {
     this.#session = new S3Session({ url, region, accessKey, secretKey }, context, limits);
   }
 
-  /** Returns even error responses. Throws if none arrives, or the store is of the wrong kind. */
+  /** Returns any response. Throws if none arrives, or an `azimuth` target is another product. */
   async tryRequest(call: RemoteCall, signal: AbortSignal): Promise<RemoteResponse> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // Probe with a read first, so that nothing is written to a store that is not Azimuth.
@@ -63,14 +62,14 @@ export class RemoteBucket {
     this.#isAzimuth = TAKES_REPLICAS_HEADER in response.headers;
     if (this.#isAzimuth) return response;
     if (response.code === null) throw notAzimuth();
-    // The error came from a proxy. Blame this request only if a probe still reaches the region.
+    // A proxy sent this error. If the destination behind it is down, throw that error instead.
     await this.#requireAzimuth(signal);
     return response;
   }
 
   async #requireAzimuth(signal: AbortSignal): Promise<void> {
     const probe = await this.#send(VERSIONING, signal);
-    // A proxy may have responded for a region that is down.
+    // Throw these first: a proxy's error during an outage must not be taken for "not Azimuth".
     if (probe.status >= 500 || probe.status === 429) requireDone('GetBucketVersioning', probe);
     if (!(TAKES_REPLICAS_HEADER in probe.headers)) throw notAzimuth();
   }
@@ -97,8 +96,8 @@ export class RemoteBucket {
   /**
    * Returns the headers that encrypt the copy of this content.
    *
-   * @throws DestinationError without HTTPS, when KMS-protected data would travel as plaintext, or a
-   *   ciphertext could be altered in transit: no signed digest covers it
+   * @throws DestinationError for SSE-KMS or SSE-C content without HTTPS. SSE-KMS data is sent
+   *   decrypted, so it could be read. SSE-C data has no signed digest, so it could be altered.
    */
   encryptionHeaders({ kms, ciphertext }: VersionContent): Readonly<Record<string, string>> {
     const { protocol, hostname } = this.#url;

@@ -38,7 +38,7 @@ const FOLDER_SUFFIX = '__XLDIR__';
 /** Matches object keys that file path normalisation would change. */
 const UNCLEAN_PATH = /^\/|\/\/|\\|(^|\/)\.\.?(\/|$)/;
 const PAGE_VERSIONS = 1_000;
-/** Most destination versions searched for copies whose id was lost with the PUT response. */
+/** Maximum destination versions inspected to find one written by a PUT whose response was lost. */
 const UNKNOWN_COPIES_MAX = 8;
 
 /** A version in the other store, and the signal for requests about it. */
@@ -105,8 +105,8 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * Copies the tags and lock to each copy of the version. Returns false unless one of them has a
-   * version id that we recorded, because replication verification finds copies only by those ids.
+   * Applies a version's tags and Object Lock to all its copies at the destination. Returns true if
+   * we have the version id of one of them on record: verification cannot find the others.
    */
   async putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean> {
     const { key, retention } = head;
@@ -120,7 +120,7 @@ export class S3Destination implements Destination {
         else requireDone(operation, response);
       }
     }
-    // Set retention last, so that the copies get their legal hold even if it is rejected.
+    // Set retention last, so that its rejection cannot keep a legal hold from being copied.
     if (retention !== undefined) {
       for (const versionId of versionIds) {
         const copy = { key, versionId, signal };
@@ -135,7 +135,7 @@ export class S3Destination implements Destination {
     return known.some((versionId) => versionIds.has(versionId));
   }
 
-  /** Finds which of `heads` is current at the destination. Any two delete markers match. */
+  /** Finds which of a key's versions is current at the destination. Delete markers all match. */
   async findOnTop(
     heads: readonly VersionHead[],
     signal: AbortSignal,
@@ -167,14 +167,15 @@ export class S3Destination implements Destination {
     const refusal = (): Error => new DestinationError('version', 'DstCannotTakeKey');
     if (key.endsWith(FOLDER_SUFFIX)) throw refusal();
     if (!UNCLEAN_PATH.test(key)) return;
-    // Avoid characters that XML escapes, and an all-slash key, which could address the bucket.
+    // Replace characters that XML escapes, so that the echoed key can be compared as is. Append `_`
+    // to a key of only slashes, which could address the bucket itself.
     const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
     const call = { method: 'POST', key: probed, query: 'uploads=', headers } as const;
     const { body } = await this.#bucket
       .request('CreateMultipartUpload', call, signal)
       .catch(async (error: unknown) => {
         if (!(error instanceof DestinationError) || error.scope === 'temporary') throw error;
-        // If the bucket accepts other writes, fail only this version rather than all replication.
+        // `check` throws if the whole bucket is unusable. Otherwise only this key is at fault.
         await this.check(signal);
         throw refusal();
       });
@@ -185,7 +186,7 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * Sets a copy's retention to the later date and stricter mode of its own and ours (O-25).
+   * Extends a copy's Object Lock retention to at least the date and mode of `retention` (O-25).
    *
    * @throws DestinationError when the copy stays less protected than its source
    */
@@ -206,7 +207,7 @@ export class S3Destination implements Destination {
       if (isUnreleased !== true && coversRetention(present, retention)) return;
       const merged =
         mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
-      // S3 changes the mode only with a governance bypass. The merged retention is never weaker.
+      // S3 needs this to change the retention mode. Safe: `merged` is never weaker than `present`.
       const bypass = { 'x-amz-bypass-governance-retention': 'true' };
       if (present !== undefined) {
         response = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
@@ -218,8 +219,8 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * Turns off a copy's event hold, which keeps extending its retention. Used when the source's
-   * retention has already ended, because S3 refuses the usual update with a past date.
+   * Turns off a copy's event hold (an open-ended Object Lock) after the source's retention has
+   * ended. Sends no RetainUntilDate, because S3 rejects one in the past.
    */
   async #releaseLate(copy: Copy, { eventHold }: Retention): Promise<void> {
     if (eventHold === undefined || activeEventHold(await this.#getRetention(copy)) === undefined)
@@ -261,14 +262,15 @@ export class S3Destination implements Destination {
     return versionId;
   }
 
-  /** The destination's version ids for a version's copies. Omits `null`, which is not unique. */
+  /** The destination's ids for a version's copies, except the id "null", which S3 reuses. */
   #idsOf({ replication }: VersionHead): readonly string[] {
     return (lookUp(replication, this.#name)?.copyIds ?? []).filter((id) => id !== 'null');
   }
 
   /**
-   * Returns the ids of a version's existing copies. An id is `unknown` when the response to its PUT
-   * was lost. The number of requests does not depend on the number of versions.
+   * Finds the version ids of a version's copies at the destination. `known` are those that we
+   * recorded. `unknown` are those found only by listing, because the response to their PUT was
+   * lost.
    */
   async #findCopies(
     head: VersionHead,
@@ -306,7 +308,7 @@ export class S3Destination implements Destination {
     }
   }
 
-  /** Returns which of `heads` a destination version's metadata names as its source, if any. */
+  /** Returns the version among `heads` from which the listed remote version was copied, if any. */
   async #sourceAmong(
     heads: readonly VersionHead[],
     { key, versionId, isDeleteMarker, sizeBytes, etag }: ListedVersion,
@@ -316,8 +318,8 @@ export class S3Destination implements Destination {
     if (isDeleteMarker || alike.length === 0) return undefined;
     const headers = await this.#headersOf({ key, versionId, signal });
     const head = alike.find((each) => sourceOf(each) === headers?.[SOURCE_HEADER]);
-    // Compare ETags too, as a client could write other bytes with the same metadata. But with a KMS
-    // key, each store computes its own ETag (E-5).
+    // Compare ETags too, as a client could write other bytes with the same metadata. Skip that for
+    // SSE-KMS, where equal bytes have different ETags in each store (E-5).
     const hasOwnEtag =
       usesKms(head?.encryption?.mode) ||
       String(headers?.['x-amz-server-side-encryption']).startsWith('aws:kms');
@@ -353,7 +355,7 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
   };
 }
 
-/** True if `SOURCE_HEADER` fits the user metadata limit. Some stores count name prefixes too. */
+/** True if user metadata has room for `SOURCE_HEADER`. Counts `x-amz-meta-`, as some stores do. */
 function fitsSourceHeader(head: VersionHead): boolean {
   const texts = Object.entries(head.userMetadata).map(
     ([name, value]) => `x-amz-meta-${name}${value}`,
@@ -381,15 +383,15 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
 }
 
 /**
- * Returns the legal hold status for a copy. An event hold is also sent as a legal hold (O-34),
- * because the destination may ignore event holds and let the copy's retention expire.
+ * Returns the legal hold status for a copy. An event hold, which extends retention until it is
+ * released, is also sent as a legal hold, because the destination may not support it (O-34).
  */
 function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   if (isHeld(lock) || activeEventHold(lock.retention) !== undefined) return 'ON';
   return lock.legalHold === undefined ? undefined : 'OFF';
 }
 
-/** True if the copy's legal hold only emulated the source's event hold, which is now released. */
+/** True if the legal hold that `holdOf` put on a copy in place of an event hold must be lifted. */
 function endsStandIn(lock: VersionLock): boolean {
   return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
 }
@@ -398,7 +400,7 @@ function legalHoldOf(status: 'ON' | 'OFF'): string {
   return `<LegalHold><Status>${status}</Status></LegalHold>`;
 }
 
-/** Builds a Retention document. It always has a date, for stores without event holds. */
+/** Builds a PutObjectRetention body. It always has a date, as some stores lack `<EventHold>`. */
 function retentionOf(retention: Retention, nowMs: number): string {
   const { mode, eventHold: hold } = retention;
   const date = new Date(retainUntilMs(retention, nowMs)).toISOString();

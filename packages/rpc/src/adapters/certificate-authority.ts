@@ -101,7 +101,7 @@ export function issueCertificate(
   );
 }
 
-/** Issues a public HTTPS certificate. Without a node identity, it grants no internal access. */
+/** Issues an HTTPS server certificate. It names no node, so it is invalid for internal RPCs. */
 export function issueServerCertificate(
   authority: AuthorityMaterial,
   { dnsNames, addresses }: Readonly<Record<'dnsNames' | 'addresses', readonly string[]>>,

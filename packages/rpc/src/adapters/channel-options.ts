@@ -28,8 +28,8 @@ export const CLIENT_CHANNEL_OPTIONS: ChannelOptions = {
   ...SHARED_CHANNEL_OPTIONS,
   // grpc-js offers the receive window as an option only on clients.
   'grpc-node.flow_control_window': RECEIVE_WINDOW_BYTES,
-  // Even without retries, grpc-js keeps the messages of a call until its first response, which a
-  // Raft stream never gets. Each one keeps a slab of Node's buffer pool alive.
+  // Even without retries, grpc-js buffers a call's sent messages until the first response, which a
+  // Raft stream never gets. Keep that buffer small: each message pins a slab of Node's buffer pool.
   'grpc.per_rpc_retry_buffer_size': 4_096,
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_http_proxy': 0,

@@ -87,7 +87,7 @@ export class MutualTlsServerCredentials extends ServerCredentials {
       {
         requestCert: true,
         rejectUnauthorized: true,
-        // The window of each stream. The connection's window is enlarged at its first call.
+        // The HTTP/2 flow control window of each stream.
         settings: { initialWindowSize: RECEIVE_WINDOW_BYTES },
       },
       { ca: tls.caPem, cert: [tls.certPem], key: [tls.keyPem], minVersion: TLS_VERSION },

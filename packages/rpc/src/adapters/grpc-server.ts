@@ -67,9 +67,9 @@ export async function listen(
     port,
     close: () => {
       closing ??= new Promise((resolve) => {
-        // Destroy the sessions after a grace period: long-lived streams never end, and without
-        // channelz `forceShutdown` closes none. Do not wait for them, as a frozen peer may block
-        // that.
+        // Destroy the HTTP/2 sessions after a grace period: long-lived streams never end, and with
+        // gRPC's channelz disabled, `forceShutdown` closes no session. Resolve at once, because a
+        // hung peer could keep its session from ever closing.
         const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
           for (const session of sessions) session.destroy();
           resolve();

@@ -23,8 +23,8 @@ interface ScanContext {
 /** A job that visits all versions of a bucket, with its cursor in the root Raft group. */
 export interface ScanJob<Purpose extends ScanPurpose, Context> {
   /**
-   * Folds a page of versions into the result so far, which is null at first. Its effects must be
-   * idempotent, because the next owner repeats the last time slice after a crash.
+   * Folds a page of versions into the result so far, which is null at first. Side effects must be
+   * idempotent: after a crash, the pages since the last saved cursor are processed again.
    */
   add(
     result: ScanResult<Purpose> | null,
@@ -32,7 +32,7 @@ export interface ScanJob<Purpose extends ScanPurpose, Context> {
     context: Context,
     scan: BucketScan<Purpose>,
   ): ScanResult<Purpose> | Promise<ScanResult<Purpose>>;
-  /** Returns false while the scan must pause. Checked between keys. */
+  /** Returns false to pause the walk over the bucket's versions. Checked between keys. */
   mayContinue?(context: Context, scan: BucketScan<Purpose>): Promise<boolean>;
 }
 
@@ -60,7 +60,7 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
     id: `${bucketId}/${purpose}`,
     account: view.knownBucket(bucket)?.owner ?? '',
     async run(signal) {
-      // Reread the scan: its previous time slice may have ended since the listing.
+      // Reread the scan, which may have advanced or finished since it was listed.
       const scan = await findScan(metadata, { bucketId, purpose }, { signal });
       if (scan?.finishedMs !== null) return;
       await resume(scan, signal).catch((error: unknown) => {
@@ -72,8 +72,8 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
 }
 
 /**
- * Runs a bucket scan for one time slice, in the order of `scanVersions`. It checkpoints only at the
- * end, between two keys, so a slice that is repeated after a crash counts no version twice.
+ * Continues a scan of a bucket's versions for a limited time. Its cursor and results are saved
+ * together at the end, so work that is repeated after a crash counts no version twice.
  */
 export async function runTimeSlice<Purpose extends ScanPurpose, Context extends ScanContext>(
   context: Context,

@@ -7,13 +7,13 @@ import type { BucketView } from './bucket-changes';
 
 interface Entry {
   bucket: BucketRecord;
-  /** The time until which the bucket is postponed; null while it is due. */
+  /** When the job must next process the bucket; null if it is due now. */
   untilMs: number | null;
 }
 
 /**
- * Tells a job which buckets are due, without visiting the others. A bucket is due until it is
- * postponed, and again when that time has come or its `stampOf` value changes.
+ * Tracks which buckets a background job must visit. A bucket is due until the job postpones it, and
+ * again when the delay ends or the bucket state that the job depends on changes.
  */
 export class BucketSchedule {
   readonly #stampOf: (bucket: BucketRecord) => unknown;
@@ -47,7 +47,7 @@ export class BucketSchedule {
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
-  /** Skips a bucket until `untilMs`, unless it has changed (per `stampOf`) since it was read. */
+  /** Skips a bucket until `untilMs`. Does nothing if the given record is out of date. */
   postpone(bucket: BucketRecord, untilMs: number): void {
     const entry = this.#entries.get(bucket.name);
     if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))

@@ -13,14 +13,14 @@ import { Membership } from './membership';
 /** How long a job works without a break before it asks other processes to share the work. */
 const BUSY_MS = 20_000;
 /**
- * How long a busy process's request that others share its work stays valid. It is long, because
- * each renewal is sent to every watcher of the root Raft group.
+ * A busy process can ask others to share its work. The request lasts this long, to keep renewals
+ * rare: each one is broadcast to every process that watches the root Raft group.
  */
 const HELP_TTL_MS = 5 * 60_000;
 
-/** The part of the shared jobs that one process does. It can change at any time. */
+/** The partitions of the background jobs that this process owns. They can change at any time. */
 export interface WorkShare {
-  /** True for the leader, which also counts the work of the others. */
+  /** True if this process leads the processes that share the jobs. */
   readonly isLeader: boolean;
   memberCount(): number;
   owns(partitionId: string): boolean;
@@ -40,19 +40,16 @@ interface OwnershipOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The name of the leader's lease. A process that shares the work holds `name/holder`. */
+  /** The name of the leader's lease, and the prefix of the other processes' lease names. */
   readonly name: string;
   /** This process's candidacy for leader. Absent when the work has no leader. */
   readonly leader?: Candidate;
-  /**
-   * This process's candidacy for a share of the work. If the work has a leader, the process applies
-   * only when the leader asks for help.
-   */
+  /** Lets this process take a share of the jobs. If they have a leader, only at its request. */
   readonly member?: Candidate;
 }
 
 interface Candidate {
-  /** Identifies this process among all candidates. */
+  /** Identifies this process among those that compete for the lease. */
   readonly holder: string;
   /** False while this process would fail at the work. It then leaves the lease to others. */
   readonly isFit?: () => boolean;
@@ -68,9 +65,9 @@ interface OwnershipHost extends JobHost {
 type Work = (term: OwnershipTerm) => Promise<void>;
 
 /**
- * Decides which process runs a set of jobs: an elected leader, members that divide the partitions,
- * or both. Two processes can briefly own the same work, so jobs must be idempotent. See
- * docs/decisions/0054-job-ownership.md.
+ * Uses leases to decide who runs a set of jobs: one elected leader, several processes (members)
+ * that each own some partitions of the work, or both. Ownership can briefly overlap, so jobs must
+ * be idempotent. See docs/decisions/0054-job-ownership.md.
  *
  * C1 While there is a leader, each partition has an owner. A non-member leader owns them all.
  * C2 With `leader` configured, members hold leases only while a busy process requests help.
@@ -89,8 +86,8 @@ export class JobOwnership {
 
   constructor(options: OwnershipOptions) {
     const { name, leader, member } = options;
-    // The leader keeps its member lease even when unfit. Without that lease it would claim all
-    // partitions, and duplicate the other members' work (C1).
+    // Work is divided among the holders of member leases. The leader keeps its own even when
+    // unhealthy: without one it would take on all the work, duplicating that of the others (C1).
     const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
     this.#options = options;
     this.#leaderLease = leader && new Lease({ ...options, ...leader });
@@ -115,7 +112,7 @@ export class JobOwnership {
     const [leader, member] = [this.#leaderLease, this.#memberLease];
     const schedule = { name: 'lease', intervalMs: RENEW_INTERVAL_MS };
     const onBeat = { ...host, beatMs: RENEW_INTERVAL_MS };
-    // Two loops, so that a slow listing of the members cannot cost the leader its lease.
+    // Renew the leader lease in its own loop, so that a slow `#participate` cannot let it expire.
     const loops: JobRunner[] = [];
     if (leader !== undefined) {
       const run = () => this.#campaign(leader, work, host, signal);
@@ -159,7 +156,7 @@ export class JobOwnership {
     const { clock, logger, name } = this.#options;
     const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
     if (isRecent()) return;
-    // Check again inside the update, because another process may have just requested help.
+    // Check again inside the update, because another process may have just made the same request.
     await this.#helpRequests
       .update(name, (last) =>
         isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + HELP_TTL_MS,
@@ -185,7 +182,7 @@ export class JobOwnership {
     const beforeMs = lease.leaderNowMs;
     try {
       if (host.isNeeded?.() ?? true) await lease.renew(signal);
-      // The clock stepped back. Restart the work, to discard schedules based on the wrong time.
+      // The clock stepped back. Restart the jobs, whose schedules are based on the wrong time.
       if (lease.leaderNowMs < beforeMs) this.#endTerm();
     } finally {
       if (!signal.aborted) this.#updateTerm(work);
@@ -217,7 +214,7 @@ export class JobOwnership {
     }
   }
 
-  /** Lists the member leases. Returns true when the live members have changed. */
+  /** Rereads which live processes share the job, from their leases. True if that set changed. */
   async #refreshMembers(signal: AbortSignal): Promise<boolean> {
     const { metadata, clock, logger, name } = this.#options;
     try {
@@ -269,7 +266,7 @@ export class JobOwnership {
     this.#options.logger.info({ lease: lease.name, isHeld: false }, 'the lease changed');
   }
 
-  /** Time until the request to share this job's work expires; 0 if implausibly far ahead. */
+  /** How much longer other processes are asked to help with this job; 0 if over twice the TTL. */
   #helpLeftMs(untilMs = this.#helpRequests.all().get(this.#options.name) ?? 0): number {
     const leftMs = untilMs - this.#options.clock.wallMs();
     return leftMs <= 2 * HELP_TTL_MS ? leftMs : 0;

@@ -15,7 +15,7 @@ import type { JobMetrics } from './job-metrics';
 import { isPaused } from './paused-jobs';
 
 const RETRY_MS = 5_000;
-/** Tolerance for early timers when an idle cluster limits each job to one run per interval. */
+/** Allowance for timers that fire early, when checking if a job already ran in this interval. */
 const QUIESCED_SLACK_MS = 10;
 const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
@@ -23,19 +23,20 @@ const CHANGE_WAIT_MS = 60_000;
 export interface JobHost {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** With a view, jobs wait for the first cluster map, wake on changes, and can be paused. */
+  /** If set, jobs wait for the first cluster map, wake when it changes, and can be paused. */
   readonly view?: ClusterView;
   readonly jobMetrics?: JobMetrics;
   /** Jobs wake on multiples of this interval, which batches their wake-ups and network messages. */
   readonly beatMs?: number;
-  /** While the cluster is quiesced, a job runs at most once per `intervalMs`, unless woken. */
+  /** While the cluster is idle, a job runs at most once per `intervalMs`, unless triggered. */
   readonly quiescence?: { readonly isQuiesced: () => boolean; readonly intervalMs: number };
   /** Handles a failed run. The default logs it, and crashes the process on a failed assertion. */
   readonly onFailure?: (error: unknown, fields: LogFields) => void;
 }
 
 /**
- * Runs the background jobs of a process. See "Background work" in ARCHITECTURE.md.
+ * Runs the background jobs of a process. A job may be divided into partitions, such as one per
+ * bucket, that run independently. See "Background work" in ARCHITECTURE.md.
  *
  * J1 The runs of one job never overlap, nor do those of one partition.
  * J2 A failed run stops neither its job nor any other.
@@ -151,14 +152,14 @@ class JobLoop {
     this.#cancelTimer();
     this.#cancelTimer = this.#host.clock.schedule(delayMs, () => {
       if (this.#mayRest()) {
-        // The job is idle. Sleep at least until the process-wide timer tick, to save wakeups.
+        // Align an idle job's wakeup with the other periodic timers of this process, to save CPU.
         this.#schedule(Math.max(this.#delayAfter(true), untilBeatMs(this.#host.clock)));
         return;
       }
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
       const { signal } = this.#abort;
       this.#isWoken = false;
-      // The job may wake itself, so `#running` must be set before it begins.
+      // Start in a microtask, so that `#running` is already set if the job calls `wake`.
       this.#running = Promise.resolve().then(async () => {
         const isDone = await this.#runOnce(signal);
         this.#running = null;
@@ -171,7 +172,6 @@ class JobLoop {
   #mayRest(): boolean {
     const { clock, quiescence } = this.#host;
     if (quiescence === undefined || this.#doneMs === null || !quiescence.isQuiesced()) return false;
-    // Count to the next shared tick of the idle interval, so that all jobs wake up together.
     const untilMs = untilBeatMs(clock, quiescence.intervalMs);
     return (
       clock.monotonicMs() - this.#doneMs + untilMs <= quiescence.intervalMs + QUIESCED_SLACK_MS
@@ -202,7 +202,7 @@ class JobLoop {
   async #offer(job: PartitionedJob, signal: AbortSignal): Promise<void> {
     const isOurs = (id: string): boolean => job.owner?.owns(id) ?? true;
     for (const [id, { abort }] of this.#partitions) if (!isOurs(id)) cancel(abort);
-    // Note the running partitions first, so a stale list cannot restart one that ends meanwhile.
+    // Note what is running before asking what is due, or work that ends in between would run again.
     const busy = new Set(this.#partitions.keys());
     const due = await job.partitions(signal);
     signal.throwIfAborted();

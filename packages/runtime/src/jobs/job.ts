@@ -26,20 +26,20 @@ export interface Partition {
 }
 
 /**
- * A job whose runs start the due partitions without waiting for them. Otherwise the account with
- * the most work would delay the next partition of every other account.
+ * A job made of independent tasks (partitions), such as one per bucket. Each run starts the due
+ * tasks without awaiting them, so that one account's slow task does not delay the others.
  */
 export interface PartitionedJob extends Schedule {
-  /** How many of the job's partitions may run at once. One account gets at most half. */
+  /** How many of the job's tasks may run at once. Tasks of one account may use at most half. */
   readonly slots: number;
   /**
-   * While partitions are queued, each is followed by a pause of this multiple of its duration, at
-   * most 500 ms. So thousands of small ones take only part of a core. Default: 0.
+   * Limits CPU use while work is queued: after each unit of work, the job pauses for this multiple
+   * of the time that the unit took, at most 500 ms. Default: 0.
    */
   readonly tranquility?: number;
   /** Selects this process's partitions of a shared job. Default: all of them. */
   readonly owner?: { owns(partitionId: string): boolean };
-  /** Called with true when the first partition is queued, and with false when the last ends. */
+  /** Called with true when the idle job gets work, and with false when all its work is done. */
   readonly onBusy?: (isBusy: boolean) => void;
   partitions(signal: AbortSignal): Promise<readonly Partition[]> | readonly Partition[];
 }

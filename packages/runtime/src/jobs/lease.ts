@@ -60,7 +60,7 @@ export class Lease {
     return this.#trustedNowMs;
   }
 
-  /** The root Raft group's elapsed time at the last renewal. It skips jumps and downtime. */
+  /** The cluster's running time at the last lease renewal, without clock jumps and downtime. */
   get elapsedMs(): number {
     return this.#elapsedMs;
   }

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 
 import { RENEW_INTERVAL_MS } from './lease';
 
-/** A member whose lease was not renewed for this long counts as dead. Below the lease TTL. */
+/** A process that has not renewed its lease for this long loses its share of a job. */
 const RENEWAL_GAP_MS_MAX = 2.25 * RENEW_INTERVAL_MS;
 
-/** Most partitions whose owner is cached. Computing an owner costs one hash per process. */
+/** Size limit of the cache that tells which partitions of a job this process owns. */
 const KNOWN_PARTITIONS_MAX = 20_000;
 
 interface Sighting {
@@ -15,9 +15,8 @@ interface Sighting {
 }
 
 /**
- * The live members that share a job, and the partitions of this one. Pure. All members compute the
- * same owner for a partition (rendezvous hashing), so the partitions of a dead member spread over
- * the others, and no other one moves.
+ * Assigns a job's partitions to the live processes by rendezvous hashing. Every process computes
+ * the same owners, and when one dies, only its partitions move. Pure.
  *
  * @see Thaler and Ravishankar, "Using name-based mappings to increase hit rates", 1998
  */
@@ -68,7 +67,7 @@ export class Membership {
   }
 }
 
-/** The member with the greatest hash for the partition; null without members. */
+/** Picks the partition's owner by rendezvous hashing; null without members. */
 function ownerOf(partitionId: string, members: readonly string[]): string | null {
   let owner: string | null = null;
   let greatest = '';

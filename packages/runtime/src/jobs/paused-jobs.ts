@@ -2,10 +2,7 @@ import { Documents } from '@azimuth/cluster-client';
 import type { ClusterView, DocumentAccess } from '@azimuth/cluster-client';
 import { DELETION_HOLD, PAUSED_JOB } from '@azimuth/records';
 
-/**
- * The jobs that an operator can pause, with what each does. Their work only waits meanwhile. Jobs
- * that would drop something, such as the audit trail, are not here.
- */
+/** The jobs that an operator can pause, with descriptions. Pausing them must never lose data. */
 export const PAUSABLE_JOBS = {
   repair: 'rebuilds missing shards',
   verify: 'reads back the shards that were written during an outage',
@@ -36,9 +33,9 @@ export function pausedJobs(access: DocumentAccess): Documents<number> {
 }
 
 /**
- * The jobs suspended after a metadata recovery or restore. Rolled-back metadata treats newer shards
- * as orphans. It may also lack an extended retention, a removed lifecycle rule, a cancelled key
- * deletion, or the end of an import.
+ * The jobs suspended after a metadata recovery or restore, because with rolled-back metadata they
+ * could destroy live data. They would take newer shards for orphans, and miss that a retention was
+ * extended, a lifecycle rule removed, a KMS key's deletion cancelled, or an import ended.
  */
 const HELD_JOBS: readonly string[] = [
   'garbage',
@@ -49,7 +46,7 @@ const HELD_JOBS: readonly string[] = [
   'import',
 ];
 
-/** True from a metadata recovery or restore until an operator lifts the deletion hold. */
+/** True while background deletion is paused: after a metadata recovery, until manually resumed. */
 export function isDeletionHeld(view: Pick<ClusterView, 'documents'>): boolean {
   return view.documents().has(DELETION_HOLD);
 }

@@ -18,7 +18,7 @@ import type { RequestPayer } from './request-payment';
 import { storedConfiguration } from './stored-configuration';
 import type { WebsiteConfiguration } from './website';
 
-/** The configurations that a bucket can have once. Its record stores each as JSON, by name. */
+/** A bucket's singleton configurations. The bucket record stores each as JSON, by name. */
 export interface BucketConfigurations {
   /** The bucket policy as written, except that principals are bound to their unique ids. */
   readonly policy: string;
@@ -43,7 +43,7 @@ export interface BucketConfigurations {
   readonly replication: ReplicationConfiguration;
   /** Replication targets by destination bucket. Set by `azimuth replication target`, not by S3. */
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
-  /** Future-dated replicas are accepted up to this UTC day (`azimuth replication horizon`). */
+  /** Incoming replicated versions may have timestamps in the future, up to this UTC day. */
   readonly 'replica-horizon': string;
   /** Whether an outage reduces redundancy or fails writes (`azimuth bucket outage-policy`). */
   readonly 'outage-policy': OutagePolicy;

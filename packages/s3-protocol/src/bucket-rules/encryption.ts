@@ -36,7 +36,7 @@ export function encryptionOf(bucket: BucketRecord): BucketEncryption {
   );
 }
 
-/** Returns the bucket's wrapping keys. The list is append-only: versions refer to an index. */
+/** Returns the bucket's wrapping keys. Append-only, as objects store their key's list position. */
 export function bucketKeysOf(bucket: BucketRecord): readonly BucketKey[] {
   return (storedConfiguration(bucket, 'bucket-keys') as BucketKey[] | null) ?? [];
 }

@@ -21,7 +21,7 @@ export interface ObjectLockConfiguration {
   /** The default retention; null for none. */
   readonly rule: {
     readonly mode: Retention['mode'];
-    /** The unit of the default retention period. May be absent if there is an event hold. */
+    /** The unit of `count`, the default retention period. May be absent if `eventHold` is set. */
     readonly unit?: LockPeriod['unit'];
     readonly count?: number;
     readonly eventHold?: LockPeriod;
@@ -58,12 +58,15 @@ export function retentionByDefault(
   };
 }
 
-/** Returns the event hold if it is on. It locks a version until a set period after its release. */
+/** Returns the event hold, if on: a lock that lasts until released, plus a retention period. */
 export function activeEventHold(retention: Retention | undefined): EventHold | undefined {
   return retention?.eventHold?.isOn === true ? retention.eventHold : undefined;
 }
 
-/** O-29: when a retention ends if its event hold is released at `nowMs`. */
+/**
+ * Returns when a retention ends (O-29). An active event hold, which locks a version until a set
+ * period after its release, is treated as released at `nowMs`.
+ */
 export function retainUntilMs(retention: Retention, nowMs: number): number {
   const hold = activeEventHold(retention);
   return Math.max(retention.untilMs, hold === undefined ? 0 : nowMs + periodMsOf(hold));
@@ -71,8 +74,8 @@ export function retainUntilMs(retention: Retention, nowMs: number): number {
 
 /**
  * Computes the retention after a client's change. {@link mayChangeRetention} validates the result.
- *
- * @param wanted the request. A date of 0 or an absent event hold keeps the current one (O-30).
+ * @param wanted the request. If `untilMs` is 0 or `eventHold` absent, the old value stays (O-30).
+ * @param isRelease ends the event hold, which locks a version until a set period after its release
  */
 export function changeRetention(
   old: Retention | undefined,
@@ -94,8 +97,8 @@ export function changeRetention(
 }
 
 /**
- * True if a request changes the retention mode but keeps the old date or event hold by omitting it.
- * Policy conditions see only what a request states, so this would bypass them (O-33).
+ * True if a request changes the retention mode, and inherits the old date or event hold instead of
+ * stating one. Policy conditions check only stated values, so it could evade them (O-33).
  */
 export function inheritsIntoMode(
   old: Retention | undefined,
@@ -107,7 +110,7 @@ export function inheritsIntoMode(
   return keepsHold || (wanted.untilMs === 0 && old.untilMs > nowMs);
 }
 
-/** Returns a timestamp for an event hold change that increases even if the clock lags. */
+/** Returns the next `changedMs` for `hold`: later than its last one, even if the clock lags. */
 function nextChangeMs(hold: EventHold | undefined, nowMs: number): number {
   return Math.min(TIME_MS_MAX, Math.max(nowMs, (hold?.changedMs ?? 0) + 1));
 }
@@ -131,7 +134,7 @@ export function isLocked(version: VersionLock, nowMs: number, bypassesGovernance
   return isHeld(version) || isBinding(version.retention, nowMs, bypassesGovernance);
 }
 
-/** Sentinel end time for a legal hold or event hold, which lasts until it is released. */
+/** Sentinel end time for a lock that lasts until it is released, such as a legal hold. */
 export const HELD_UNTIL_MS = Number.MAX_SAFE_INTEGER;
 
 /** When the lock of a version ends by itself; 0 without a lock. */
@@ -161,7 +164,8 @@ function isBinding(
 }
 
 /**
- * True when `retention` protects at least as long and as strictly as `other`.
+ * True when `retention` protects at least as long and as strictly as `other`. An event hold
+ * protects a version until it is released, and for a fixed period after that.
  *
  * @param releasedMs when the event hold of `other` was released. If 0, an active event hold is
  *   covered only by another active one.
@@ -183,8 +187,8 @@ export function coversRetention(
 }
 
 /**
- * Sets or clears a legal hold. It is stored as one counter per region, where odd means held.
- * Setting it advances the counter of `region`, and clearing it makes all counters even.
+ * Sets or clears a legal hold. So that concurrent changes merge, it is one counter per region, and
+ * held if any is odd. Setting raises `region`'s to odd; clearing rounds all up to even.
  */
 export function changeHold(
   { legalHold = {} }: VersionLock,
@@ -219,8 +223,8 @@ function mergeRetentions(
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
   const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
-  // Releasing an event hold starts its retention period. If the other region released it, the local
-  // period starts now. If it was already released here, the period starts at that release.
+  // An event hold retains a version while on, and for a period after its release. For the local
+  // retention (`both[0]`), count that period from now; for the remote one, from the release.
   const endOf = (each: Retention): number => {
     if (eventHold === undefined || eventHold.isOn) return each.untilMs;
     return retainUntilMs(each, each === both[0] ? nowMs : eventHold.changedMs);
@@ -236,7 +240,10 @@ function mergeRetentions(
   return { mode: isStrict ? 'COMPLIANCE' : 'GOVERNANCE', untilMs, ...(eventHold && { eventHold }) };
 }
 
-/** Merges event holds: the last change decides on or off, the longest active period wins (O-32). */
+/**
+ * Merges copies of an event hold, which locks a version until released and for a period after. The
+ * latest change decides if it is on. Among copies that are on, the longest period wins (O-32).
+ */
 function mergeEventHolds(holds: readonly EventHold[]): EventHold | undefined {
   const [last] = holds.toSorted(
     (a, b) => b.changedMs - a.changedMs || Number(b.isOn) - Number(a.isOn),

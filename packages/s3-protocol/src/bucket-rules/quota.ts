@@ -1,6 +1,6 @@
 import type { Amount, DocumentKind, MeteredUsage } from '@azimuth/records';
 
-/** Floor of the metadata limit, so that even a tiny size quota allows a few thousand keys. */
+/** A size quota also limits metadata bytes, but never below this: room for a few thousand keys. */
 const METADATA_LIMIT_BYTES_MIN = 1024 * 1024;
 
 /** The size and version count limits of a bucket or an account. */
@@ -13,7 +13,7 @@ export function exceedsQuota(quota: Quota, used: Amount, growth: Amount): boolea
   );
 }
 
-/** Returns the bytes of metadata that a quota allows besides the data; Infinity without a size. */
+/** Returns how many bytes of metadata a quota allows; Infinity if it sets no byte limit. */
 export function metadataLimitOf(quota: Quota | null | undefined): number {
   return Math.max(quota?.bytes ?? Infinity, METADATA_LIMIT_BYTES_MIN);
 }

@@ -16,18 +16,18 @@ import { storedConfiguration } from './stored-configuration';
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/replication-add-config.html
  */
 export interface ReplicationConfiguration {
-  /** The replication role's ARN. Access to the destination uses the target's credentials. */
+  /** The IAM role ARN from the configuration. It is not used to access the destination. */
   readonly role: string;
   /** The identity that needs `kms:Decrypt` on SSE-KMS versions (R-23). Default: bucket owner. */
   readonly replicator?: Replicator;
   readonly rules: readonly ReplicationRule[];
 }
 
-/** The identity on whose behalf a bucket is replicated, with the fields of a session token. */
+/** The IAM identity on whose behalf a bucket is replicated. */
 export interface Replicator {
   readonly accountId: string;
   readonly kind: 'root' | 'user' | 'assumed-role';
-  /** Name and unique id of the user or role; null for a root. */
+  /** The name of the user or role; null for an account root. `entityId` is its unique id. */
   readonly name: string | null;
   readonly entityId: string | null;
   readonly sessionName: string | null;
@@ -62,9 +62,9 @@ export interface ReplicationRule {
 /** A rule leaves out the versions that have any of these prefixes or tags. */
 export interface ReplicationExclusion {
   readonly prefixes: readonly string[];
-  /** The excluded tags. Several may have the same name. */
+  /** The tags that exempt a version from replication. Several may have the same name. */
   readonly tags: readonly (readonly [name: string, value: string])[];
-  /** True if the XML wrapped the exclusions in an `Or` element. */
+  /** True if the rule's XML wrapped the excluded prefixes and tags in an `Or` element. */
   readonly hasOr: boolean;
 }
 
@@ -80,7 +80,7 @@ export interface ReplicationDestination {
   /** The destination region's KMS key for replicas of KMS-encrypted versions. */
   readonly kmsKeyId?: string | undefined;
   readonly hasMetrics?: boolean | undefined;
-  /** Set if `Metrics` has an `EventThreshold`, for events on replication over 15 minutes. */
+  /** Set if the rule asks for an event when replicating an object takes over 15 minutes. */
   readonly hasEventThreshold?: true | undefined;
   /** True if Replication Time Control is on: replication should take under 15 minutes (R-14). */
   readonly hasTimeControl?: boolean | undefined;
@@ -149,7 +149,7 @@ export function requestedCopies(bucket: BucketRecord, version: ReplicatedVersion
   return pendingFor(matchingRules(bucket, version));
 }
 
-/** Returns the pending replication states for a tag or ACL change on a replica (R-9). */
+/** Returns PENDING for each destination that must get a replica's tag or ACL change (R-9). */
 export function requestedChangeCopies(bucket: BucketRecord, key: string): RequestedCopies {
   const rules = chosenRules(bucket, { key, tags: {} });
   return pendingFor(rules.filter((rule) => rule.copiesReplicaModifications === true));
@@ -200,7 +200,7 @@ export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readon
 export function awaitsCopy({ replication }: VersionHead, abandoned: readonly string[]): boolean {
   return Object.entries(replication ?? {}).some(
     ([name, { status, reason }]) =>
-      // If the destination has deleted the version, replication can never complete, so do not wait.
+      // Skip a destination that has deleted the version: replication to it can never complete.
       status !== 'COMPLETED' && reason !== 'DstVersionNotFound' && !abandoned.includes(name),
   );
 }

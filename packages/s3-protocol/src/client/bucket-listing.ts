@@ -40,7 +40,7 @@ export interface ListedVersion {
   /** The ETag without quotes; empty for a delete marker, and when the store lists none. */
   readonly etag: string;
   readonly lastModifiedMs: number;
-  /** The text of `AzimuthReplica`, which only another Azimuth region sends. */
+  /** The version's encoded attributes, from an XML element that only Azimuth adds to listings. */
   readonly replicaHeader?: string | undefined;
 }
 
@@ -48,7 +48,6 @@ export interface ListedVersion {
 export interface ListPage {
   readonly entries: readonly ListedVersion[];
   readonly prefixes: readonly string[];
-  /** The cursor of the next page; null on the last page. */
   readonly next: ListCursor | null;
 }
 
@@ -76,7 +75,7 @@ export async function* paginate<Page extends ListPage>(
   start: ListCursor | null,
   readPage: (cursor: ListCursor | null) => Promise<Page>,
 ): AsyncGenerator<Page> {
-  // Brent's algorithm detects a cycle of any length in constant memory.
+  // Detect a repeating cursor in constant memory, with Brent's cycle detection.
   let visited = JSON.stringify(start);
   for (let [cursor, count] = [start, 1]; ; count += 1) {
     const page = await readPage(cursor);
@@ -147,7 +146,7 @@ function nextCursor(
   const lastKey = entries.at(-1)?.key ?? '';
   const marker = field('NextKeyMarker') || field('NextMarker') || lastKey;
   if (marker === '') throw badListing('truncates its listing without a marker');
-  // Ceph RGW and Swift encode the keys, but not the marker. Decoding it would skip or repeat keys.
+  // Ceph RGW and Swift do not URL-encode the marker, so keep it as is if it equals the last entry.
   const key = marker === lastKey || marker === prefixes.at(-1) ? marker : decode(marker);
   const versionId = field('NextVersionIdMarker');
   return { key, ...(versionId !== '' && { versionId }) };

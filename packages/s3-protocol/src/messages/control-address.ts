@@ -36,8 +36,8 @@ export function withAccountOfHost(
 }
 
 /**
- * Parses the address of an S3 Control request. Returns null for a request of S3: without an
- * account, `v20180820` is a bucket.
+ * Parses the path of an S3 Control API request (`/v20180820/…`); null for any other request.
+ * Without an account id header, such a path is a plain S3 request to a bucket named `v20180820`.
  *
  * @throws S3Error InvalidURI, InvalidRequest for an invalid ARN.
  */

@@ -9,7 +9,7 @@ const TWO_DIGITS = Array.from({ length: 60 }, (_, value) => String(value).padSta
 let knownDay = Number.NaN;
 let knownDayText = '';
 
-/** ISO 8601 with milliseconds, for a time that a client may send back. */
+/** Formats a time as ISO 8601, keeping its milliseconds. */
 export function exactDate(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }

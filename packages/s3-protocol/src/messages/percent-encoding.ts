@@ -69,7 +69,7 @@ export function decodePercent(text: string): string {
   return bytes.toString('utf8');
 }
 
-/** Encodes a raw part of the target as SigV4 signs it: decoded once, then encoded once. */
+/** Normalizes part of a URL path or query for SigV4: percent-decodes it once, then encodes it. */
 export function canonicalPercent(text: string, keepsSlash: boolean): string {
   if (isPlain(text, keepsSlash)) return text;
   const bytes = decodeBytes(text);

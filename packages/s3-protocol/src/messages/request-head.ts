@@ -19,7 +19,7 @@ export interface RequestHead {
   /** The query parameters as received: in order, and not decoded. */
   readonly rawQuery: readonly RawParameter[];
   readonly query: Query;
-  /** The headers, and the query parameters that stand for headers. */
+  /** The HTTP headers, plus those sent as query parameters, such as `?x-amz-acl=private`. */
   readonly headers: Headers;
   /** Only the real HTTP headers, without those from the query, for signature verification. */
   readonly receivedHeaders: Headers;

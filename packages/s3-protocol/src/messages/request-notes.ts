@@ -23,7 +23,7 @@ export interface TouchedObject {
   readonly bucket: string;
   readonly key: string;
   readonly versionId: string | null;
-  /** The HTTP status for this object. Defaults to that of the request. */
+  /** This object's own HTTP status in a multi-object request. Default: the request's status. */
   readonly status?: number;
   readonly errorCode?: string;
 }

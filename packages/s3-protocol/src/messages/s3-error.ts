@@ -241,7 +241,7 @@ export interface S3ErrorOptions {
 
 const RETRY_AFTER_SECONDS = 1;
 
-/** An error of the S3 API. `http/` renders it. */
+/** An error of the S3 API, with its code and HTTP status. */
 export class S3Error extends Error {
   override readonly name = 'S3Error';
   readonly code: S3ErrorCode;
@@ -278,7 +278,7 @@ export function preconditionFailed(condition: string): S3Error {
   return new S3Error('PreconditionFailed', { Condition: condition });
 }
 
-/** Internal errors reported as ServiceUnavailable, because slowing down would not help (S-4). */
+/** Errors sent as ServiceUnavailable instead of SlowDown, as load is not their cause (S-4). */
 const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
   ['ZONE_OUT', {}],
   ['UNAVAILABLE', {}],
@@ -370,7 +370,7 @@ const SHOWN_AS: Readonly<Partial<Record<StoreErrorCode, S3ErrorCode>>> = {
   UPLOAD_NOT_FOUND: 'NoSuchUpload',
   PART_NOT_FOUND: 'InvalidPart',
   CANCELLED: 'RequestTimeout',
-  // The codes from here on are not retryable inside the cluster, but a client should retry.
+  // The remaining errors map to SlowDown so that the S3 client retries the whole request.
   COMMAND_EXPIRED: 'SlowDown',
   // The bucket is fenced for deletion, which soon either completes or is rolled back.
   BUCKET_FENCED: 'SlowDown',

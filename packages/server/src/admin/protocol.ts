@@ -14,7 +14,7 @@ export const NONCE_HEADER = 'azimuth-nonce';
 export const HANDSHAKE_HEADER = 'azimuth-handshake';
 
 export interface Handshake {
-  /** The tunnel's encryption key: 32 random bytes, in base64. */
+  /** Encrypts the admin connection after this handshake: 32 random bytes, in base64. */
   readonly sessionKey: string;
   readonly clusterId: string;
   readonly name: string;

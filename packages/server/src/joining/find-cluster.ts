@@ -37,7 +37,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
   const issue = await openIssuer(keys, context);
   const tls = await issue({ ...self, clusterId: NO_CLUSTER, role: 'metadata' });
   const access = { rpc, tls, clusterId: NO_CLUSTER };
-  // A listener without services: its certificate identifies this server to the other members.
+  // Listen without services, so that other servers can read our identity from the certificate.
   const listen = { host: config.listenHost, port: self.port };
   const listener = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
@@ -109,7 +109,7 @@ function bootstrap(
   logger.info({ clusterId }, 'bootstrapped a new cluster');
 }
 
-/** Tries to join an existing cluster. Leaves the server state unchanged if it is unavailable. */
+/** Tries to join an existing cluster. Changes nothing if that cluster is unavailable. */
 async function tryToJoin(
   context: ServerContext,
   { clusterId, peers }: Exclude<FirstStep, { kind: 'wait' }>,
@@ -131,7 +131,7 @@ async function tryToJoin(
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    // Store the number of index groups at bootstrap, because a restore may undo later splits.
+    // Store the cluster's initial index group count. A restored backup may have fewer than now.
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',

@@ -1,7 +1,7 @@
 /**
- * Detects an accidental second cluster. A wiped server may bootstrap again with a new secret that
- * locks out its former peers, while clients' root credentials still work. The peers therefore alert
- * the server on its admin port, and authenticate by proving that they have the same credentials.
+ * Detects a wiped server that has bootstrapped a second cluster, which clients would not notice.
+ * Its former peers lack its new cluster secret, so they cannot reach it by RPC. They alert it on
+ * its admin port instead, and authenticate with the S3 root credentials, which both still share.
  */
 import { createHmac } from 'node:crypto';
 
@@ -13,10 +13,7 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/**
- * Returns the admin route by which a wiped server's former peers tell it that it has mistakenly
- * bootstrapped a new cluster. Served only if this startup generated the cluster secret.
- */
+/** Returns the admin route by which peers tell a wiped server that it began a second cluster. */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {
@@ -29,7 +26,7 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
   return { [pathOf(context)]: notice };
 }
 
-/** Tells a server with another cluster secret that we expect a member there. Never rejects. */
+/** Warns another cluster's server that its address belongs to one of our members. Never rejects. */
 export async function notifyForeignServer(
   context: ServerContext,
   { host, port }: HostPort,

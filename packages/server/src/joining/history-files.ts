@@ -13,22 +13,21 @@ const DISK_WAIT_MS = 5_000;
 const DISK_IDENTITY = 'disk.json';
 
 /**
- * Persists the latest Raft log position that this server has seen, in a "history file" in the data
- * directory and on each disk. Any copy then exposes a metadata rollback, after which garbage
- * collection would delete the shards written since. The data directory also records each disk's
- * position, to expose a rolled-back disk.
+ * Persists the latest Raft log position that this server has seen, in the data directory and on
+ * each disk. Metadata that is behind any of these copies was rolled back. If that went unnoticed,
+ * garbage collection would delete all newer shards as unreferenced. The data directory also records
+ * the position saved on each disk, to detect a rolled-back disk.
  */
 export class HistoryFiles {
   readonly #context: ServerContext;
   readonly #ofData: HistoryFile;
-  /** The files that store the last seen Raft position, by disk path. Omits disks not yet read. */
+  /** By disk path, the file with the newest Raft position seen, to detect a metadata rollback. */
   readonly #ofDisks = new Map<string, HistoryFile>();
-  /** The disks whose stored Raft position is not read yet, each with any read in flight. */
+  /** The paths of the disks whose `HistoryFile` is not loaded yet, each with any read in flight. */
   readonly #unread: Map<string, Promise<void> | null>;
-  /** The Raft log index that each disk should have stored, by disk id. Detects disk rollbacks. */
+  /** The Raft log index last saved on each disk, by id. A disk with a lower one was rolled back. */
   readonly #recorded: ReadonlyMap<string, number>;
 
-  /** Advances the process's last seen Raft position to the one stored in the data directory. */
   constructor(context: ServerContext, disks: readonly string[]) {
     this.#context = context;
     this.#ofData = this.#fileIn(context.config.data, STATE_FILE_NAME);
@@ -39,8 +38,8 @@ export class HistoryFiles {
   }
 
   /**
-   * Reads the Raft position stored on each disk not read yet, and advances this process's last seen
-   * position to it. Does not wait for the `hung` disks. Never rejects.
+   * Reads the Raft log position saved on each disk not read yet, and keeps the highest for
+   * detecting metadata rollbacks. Does not wait for the `hung` disks. Never rejects.
    */
   async load(hung: readonly string[] = []): Promise<void> {
     for (const [path, running] of this.#unread)
@@ -51,7 +50,7 @@ export class HistoryFiles {
     await this.#waitFor(reads.map(async ([, read]) => read));
   }
 
-  /** Detects and reports rolled-back disks. The server state must list the current disks. */
+  /** Reports disks restored to an older state. `state.current.disks` must be up to date. */
   detectRolledBackDisks(): void {
     const { state, logger } = this.#context;
     const { disks, hasReplica } = state.current;
@@ -60,15 +59,15 @@ export class HistoryFiles {
     const old = disks.filter(({ path, diskId }) => {
       const ofDisk = this.#ofDisks.get(path)?.durable;
       if (ofDisk === undefined) return false;
-      // A metadata recovery may legitimately lower the log index.
+      // After a disaster recovery, a lower Raft index on the disk does not mean a rollback.
       const isRecovered = recoveryEpochOf(ofDisk) > recoveryEpochOf(ofData);
       return !isRecovered && ofDisk.index < (recorded.get(diskId) ?? 0);
     });
     if (old.length === 0) return;
     const hint = 'see "Rolled-back disks under newer metadata" in docs/operations/server.md';
     logger.error({ disks: old, hint }, 'disks were rolled back; they lack the newer shards');
-    // If all disks were rolled back, flag it for `azimuth status`. Shard verification cannot detect
-    // this loss: it finds blobs by their shards, and the lost blobs have none left.
+    // If this is the only metadata server and all its disks were rolled back, tell `azimuth
+    // status`. Verification finds blobs by their shards, so it misses those with none left.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
@@ -78,8 +77,8 @@ export class HistoryFiles {
     const { nodes, clock } = this.#context;
     const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
-      // Passing `markIndex` makes the file be written at once when objects have changed. Do that on
-      // one disk only, which is enough to detect a later rollback of the data directory.
+      // Only the first disk gets `markIndex`, which forces an immediate save after object writes.
+      // One up-to-date disk is enough to detect a later rollback of the data directory.
       for (const [n, file] of [...this.#ofDisks.values()].entries())
         file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
@@ -93,7 +92,7 @@ export class HistoryFiles {
     stopListening();
   }
 
-  /** Sets and persists the last seen Raft position, even backwards, to abandon a forked log. */
+  /** Overwrites the Raft log position saved for rollback detection, even with an older one. */
   async replace(history: History): Promise<void> {
     this.#context.nodes.local.seen.current = history;
     await this.#waitFor([...this.#ofDisks.values()].map((file) => file.flush(history)));

@@ -28,14 +28,14 @@ interface OwnReplica {
   readonly wasDisplaced?: boolean;
 }
 
-/** Decides what a server does about its metadata node, given the cluster's record. Pure. */
+/** Decides whether a server joins, leaves or stays among the cluster's metadata `nodes`. Pure. */
 export function membershipStep(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,
   { hasLog, isSuperseded = false, mayJoin, wasDisplaced }: OwnReplica,
   indexGroups = 1,
 ): MembershipStep {
-  // Discard a replica that predates a disaster recovery, but let its server join again.
+  // A Raft replica from before a disaster recovery is stale. Drop it; the server may rejoin.
   if (isSuperseded) return { kind: 'give-up', membership: 'none' };
   const entry = nodes.find(({ nodeId }) => nodeId === self.nodeId);
   const former = formerOf(nodes, self);
@@ -46,7 +46,7 @@ export function membershipStep(
   }
   // This node has run before but lost its log. Give up its id, or it could vote twice.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
-  // This server's old replica is back while its replacement is joining. Cancel that join.
+  // This server has its old Raft replica back, so cancel the join of the one meant to replace it.
   if (entry.state === 'leaving' && former?.state === 'joining') {
     return { kind: 'request', add: [], remove: [former.nodeId] };
   }
@@ -94,7 +94,7 @@ export function wantedMember(
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
-/** Finds another metadata node id of the same server in `nodes`, unless it is being removed. */
+/** Finds an earlier metadata node of this server whose removal has not begun. */
 function formerOf(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,

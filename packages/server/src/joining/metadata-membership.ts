@@ -118,16 +118,19 @@ export async function startReplica(context: ServerContext): Promise<void> {
   state.change({ hasReplica: true });
 }
 
-/** Quarantines this server's metadata replica, if any. Its node must have stopped. */
+/** Moves this server's metadata files aside, undeleted. Its metadata node must have stopped. */
 export function quarantineReplica(context: ServerContext, membership: 'none' | 'retired'): void {
   const { config, state, clock, random, logger } = context;
-  // Update the state first: after a crash here, startup finds the replica and decides again.
+  // Save the state before moving the files: if we crash in between, startup still finds them.
   state.change({ ...withoutReplica(state.current, random), membership });
   const folder = quarantine(context.files, metadataDirectory(config.data), clock.wallMs());
   if (folder !== null) logger.warn({ folder }, 'quarantined the metadata replica');
 }
 
-/** Reconciles the local replica with `members`, read from a quorum that was not rolled back. */
+/**
+ * Reconciles this server's metadata replica with `members`, the current Raft membership. The caller
+ * must have read it from a quorum whose data was not restored from an older copy.
+ */
 async function follow(
   context: ServerContext,
   members: readonly MetadataNodeEntry[],
@@ -162,7 +165,7 @@ async function follow(
     case 'run':
       state.change({ membership: step.isVoter ? 'voter' : 'joining' });
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
-      // The cluster counts on this node, so the server is not ready while its start fails.
+      // This server is a Raft member, so report it as not ready until its metadata node starts.
       nodes.waitsFor ??= WAITS_FOR_NODE;
       // Refresh the certificates, because the metadata node may have a new id.
       await context.certificates.refresh();
@@ -182,8 +185,8 @@ async function follow(
 }
 
 /**
- * Makes this node a root voter if it hosts only index groups and its zone has lost its voter.
- * Removes it if it is a surplus voter, as can happen because all bootstrap members vote.
+ * Makes this node a voter of the root Raft group if it is not one and its zone has lost its voter.
+ * Removes it from that group if it is a surplus voter, as can happen after bootstrap.
  */
 async function balanceVotes(
   members: readonly MetadataNodeEntry[],
@@ -200,7 +203,7 @@ async function balanceVotes(
   if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
 }
 
-/** After a disaster recovery, reports how far this server had seen the discarded Raft log. */
+/** Adds to the last disaster recovery's record how far this server saw the old Raft log reach. */
 async function reportLostHistory(
   { state, nodes }: ServerContext,
   client: MetadataAdministration,

@@ -7,12 +7,12 @@ import type { ServerContext } from '../server-context';
 import { readReplicaOwner } from './replica-directory';
 
 /**
- * Refuses to discard a replica from the most recent of two independent disaster recoveries. The
- * other servers' earlier recovery can have an equal or higher epoch, and would then replace it.
- * Instead, this server stays unready until the operator chooses between the two.
+ * Call before discarding this server's metadata replica in favor of the other servers'. If both
+ * sides ran a disaster recovery independently and ours was the later one, discarding would silently
+ * undo it. This server then stays unready until the operator chooses which side to keep.
  *
  * @param others a client of the quorum that would replace the replica
- * @throws StoreError PRECONDITION_FAILED for such a replica; the errors of the query
+ * @throws StoreError PRECONDITION_FAILED in that case; the errors of the query
  */
 export async function requireNoMissedRecovery(
   { config, nodes, files, logger }: Pick<ServerContext, 'files' | 'config' | 'nodes' | 'logger'>,

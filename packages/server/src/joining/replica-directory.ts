@@ -20,11 +20,11 @@ const ownerSchema = z.object({
   metadataId: z.string(),
   /** The replica's recovery epoch, a number that each disaster recovery or restore raises. */
   recoveryEpoch: z.number().default(0),
-  /** When the recovery epoch began. Set only on the replica that the recovery ran on. */
+  /** The time of the last disaster recovery. Set only on the replica that the recovery ran on. */
   recoveredMs: z.number().optional(),
 });
 
-/** A replica's identity. It is stored in the replica's directory, so it follows the mount. */
+/** A metadata replica's identity, stored as `owner.json` in its directory. */
 type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
 
 /** The content of a metadata directory. `unidentified` is a log without an intact `owner.json`. */
@@ -57,7 +57,11 @@ export function findReplica(files: FileSystem, directory: string): FoundReplica 
   return ownerSchema.safeParse(fields).data ?? 'unidentified';
 }
 
-/** Returns a replica's identity, or null. @throws StoreError INVALID_ARGUMENT if unidentified */
+/**
+ * Returns a replica's identity, or null if the directory holds no replica.
+ *
+ * @throws StoreError INVALID_ARGUMENT if its identity file is missing or corrupt
+ */
 export function requireOwner(directory: string, replica: FoundReplica): ReplicaOwner | null {
   if (replica !== 'unidentified') return replica === 'none' ? null : replica;
   throw invalidArgument(
@@ -74,7 +78,7 @@ export function claimDirectory(
   nowMs: number,
 ): void {
   const directory = metadataDirectory(data);
-  // Finish a quarantine that a crash has interrupted.
+  // If a crash interrupted moving an old replica's files aside, move the rest now.
   if (files.existsSync(join(directory, 'values'))) quarantine(files, directory, nowMs);
   files.mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeReplicaOwner(files, data, owner);
@@ -84,7 +88,7 @@ export function writeReplicaOwner(files: FileSystem, data: string, owner: Replic
   writeDurably(files, join(metadataDirectory(data), OWNER_FILE), encodeStateRecord(owner));
 }
 
-/** True when this server's replica is from a recovery epoch before `recoveryEpoch`. */
+/** True if this server's metadata replica predates disaster recovery number `recoveryEpoch`. */
 export function hasSupersededReplica(
   files: FileSystem,
   data: string,
@@ -109,7 +113,7 @@ export function quarantine(files: FileSystem, directory: string, nowMs: number):
   return folder;
 }
 
-/** Finds a quarantine folder whose filling was interrupted: the log is there, `names` are not. */
+/** Finds the target of an interrupted quarantine move. `names` are the files not yet moved. */
 function interruptedFolder(
   files: FileSystem,
   directory: string,

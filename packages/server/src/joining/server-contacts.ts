@@ -26,14 +26,14 @@ const IDENTITY_CACHE_TTL_MS = 5_000;
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
   readonly down = new Map<string, HostPort>();
-  /** True while the cluster map watch fails, the only outage signal on a server without roles. */
+  /** True while this server's requests for cluster map updates fail. */
   isDisconnected = false;
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
   /** The metadata nodes that respond at a `join` address instead of their recorded one, by id. */
   readonly #moved = new Map<string, MetadataPeer>();
   readonly #identities = new Map<string, { identity: PeerIdentity; fetchedMs: number }>();
-  /** The metadata nodes that Raft has failed to reach since the last round, by address. */
+  /** The metadata nodes to probe next, because Raft failed to reach them. Keyed by address. */
   readonly #unreachable = new Map<string, HostPort>();
   readonly #warnings = new Set<string>();
   #issuer: Promise<Issue> | null = null;
@@ -42,7 +42,8 @@ export class ServerContacts {
   constructor(context: ServerContext, tls: TlsMaterial) {
     this.#context = context;
     this.#tls = tls;
-    // Probe any peer that Raft cannot reach: a wiped server may restart before it is marked down.
+    // Probe a peer as soon as Raft cannot reach it. If it was wiped and restarted, it must hear
+    // from us quickly, or it starts a new cluster.
     context.nodes.local.onUnreachable = (address) => {
       this.#unreachable.set(formatAddress(address), address);
       // Drop the cached identity: another process may be listening there now.
@@ -58,7 +59,7 @@ export class ServerContacts {
   async requireNoClone(): Promise<void> {
     const { config, state } = this.#context;
     const { name, address, membership } = state.current;
-    // Skip the check right after bootstrap, whose handshakes already confirmed this server's id.
+    // Skip the clone check right after bootstrap, when the peers have just confirmed our identity.
     if (membership === 'founding' && address === null) return;
     const addresses = [
       ...(address === null ? [] : [address]),
@@ -82,8 +83,8 @@ export class ServerContacts {
   }
 
   /**
-   * If this server is the only voter, compares Raft positions with the `join` servers. If it was
-   * rolled back and has a new address, no peer calls it, so only this reveals the rollback.
+   * If this server is the only Raft voter, compares its log with the `--join` servers. Only this
+   * detects that it was restored from an old copy at a new address, where no peer contacts it.
    */
   async handshakeIfSoleVoter(): Promise<void> {
     const { config, state } = this.#context;
@@ -97,7 +98,7 @@ export class ServerContacts {
     });
   }
 
-  /** Probes suspect peers until `signal` aborts. Calls `onMoved` when a peer has a new address. */
+  /** Probes unreachable peers until `signal` aborts. Calls `onMoved` if one has a new address. */
   async watch(signal: AbortSignal, onMoved: () => void): Promise<void> {
     const { state, nodes, clock } = this.#context;
     for (let round = 0; !signal.aborted; round += 1) {
@@ -118,8 +119,8 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // Open the certificate issuer before probing, as it is slow under load. A wiped peer that
-      // does not get our handshake quickly starts serving as a new cluster.
+      // Loading the certificate issuer can be slow, so do it before a handshake needs it. A wiped
+      // peer waits only briefly for our handshake, and then starts serving as a new cluster.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
@@ -137,7 +138,7 @@ export class ServerContacts {
     return nodes.names.length > 0 ? nodes.whyNotReady() === null : !this.isDisconnected;
   }
 
-  /** Persists the moved peers' new addresses. The cluster may still report the old ones. */
+  /** Persists the addresses of the metadata nodes that were found at a new address. */
   recordMoves(): void {
     const { state } = this.#context;
     const peers = [...state.cluster.metadataPeers, ...this.#moved.values()];
@@ -164,8 +165,8 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `--join` may name an alias, so accept a new address only if the recorded one does not
-      // respond. Probe twice: a response may get lost, and an address change restarts our roles.
+      // `--join` may give a second address of a peer that has not moved. Switching restarts our
+      // roles, so do it only if the recorded address fails two probes.
       const recorded = known.length > 0 ? known : others;
       if ((await this.#isAnyResponding(recorded)) || (await this.#isAnyResponding(recorded)))
         continue;
@@ -182,9 +183,9 @@ export class ServerContacts {
   }
 
   /**
-   * Handshakes with a non-member metadata node: a rolled-back replica with a former id, or a wiped
-   * server that bootstrapped its own cluster. Raft never contacts those, so they would not learn
-   * that they are stale. Also detects that we have missed a restore, which changes all node ids.
+   * Handshakes with a metadata node that is not a known member, such as a rolled-back replica or a
+   * wiped server that bootstrapped its own cluster. Raft never contacts those, so only this tells
+   * them that they are stale. The reply may instead show that we have missed a cluster restore.
    */
   async #visit({ host, port }: HostPort, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;

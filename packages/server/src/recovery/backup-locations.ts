@@ -37,7 +37,7 @@ interface BackupAt {
   readonly id: string | undefined;
 }
 
-/** Returns the configured root key, or the one derived from the cluster secret. Unverified. */
+/** Returns the root key from the settings or cluster secret, without checking that it is right. */
 export function rootKeyOf(sources: ConfigSources, host: Host): Buffer {
   const config = parseServerConfig(sources, host);
   return config.rootKey ?? requireKeys(host.files, config).rootKey;
@@ -111,7 +111,7 @@ export async function verifyBackupIn(
   return (await openBackup(at, sources, host)).verify(pacing);
 }
 
-/** The keyring of a backup, signed with the root key. @throws StoreError as `StoredBackup.open` */
+/** Reads a backup's keyring and signs it. @throws StoreError as `StoredBackup.open` */
 export async function readKeyringIn(at: BackupAt, sources: ConfigSources, host: Host) {
   const { keyring } = (await openBackup(at, sources, host)).manifest;
   return { keyring, signature: signKeyring(keyring, rootKeyOf(sources, host)) };

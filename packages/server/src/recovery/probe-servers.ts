@@ -19,7 +19,7 @@ const HEALTH_TIMEOUT_MS = 5_000;
 export interface ServerProbe {
   /** The S3 addresses that were probed, as HOST:PORT. */
   readonly asked: readonly string[];
-  /** The cluster's responsive or frozen metadata nodes, each with its server's address. */
+  /** The metadata nodes that still run, including hung ones, each as "NODE at ADDRESS". */
   readonly metadataNodes: readonly string[];
   /** The highest recovery epoch (raised by each disaster recovery) seen by a storage node. */
   readonly recoveryEpoch: number;
@@ -42,9 +42,9 @@ export async function requireStopped(
 }
 
 /**
- * Probes the metadata servers and those of `join` for live nodes and their recovery epoch.
+ * Probes all known servers for running metadata nodes, and for the latest disaster recovery seen.
  *
- * @throws StoreError UNAUTHENTICATED when one has another secret, since it may still be healthy
+ * @throws StoreError UNAUTHENTICATED if a server has another cluster secret, so cannot be checked
  */
 export async function probeServers(
   config: ServerConfig,
@@ -80,7 +80,7 @@ export async function probeServers(
   };
 }
 
-/** Identifies our cluster's node at `port + offset`: null if none, `frozen` if it hangs. */
+/** Asks who listens at `port + offset`. Null if no node of our cluster, `frozen` if it hangs. */
 async function identityAt(
   { host, port }: HostPort,
   offset: number,
@@ -98,7 +98,7 @@ async function identityAt(
 }
 
 async function recoveryEpochAt(server: HostPort, caller: RpcAccess): Promise<number> {
-  // Ignore errors: `azimuth backup serve` listens on the storage port with another CA.
+  // Ignore TLS errors: `azimuth backup serve`, which uses another CA, may be on the storage port.
   const identity = await identityAt(server, PORT_OFFSETS.storage, caller).catch(() => null);
   if (identity === null || identity === 'frozen') return 0;
   const rpcPort = server.port + PORT_OFFSETS.storage;

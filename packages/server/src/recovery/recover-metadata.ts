@@ -22,14 +22,14 @@ import { backupsOnDisks } from './backup-locations';
 import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recovery-step';
 
 /**
- * How far the root group's last log entry may predate those of the index groups before it counts as
- * behind. Normally it gets an entry within 1 s of any object change.
+ * The `root` Raft log counts as stale if its last entry is this much older than an index group's.
+ * Object writes go to index groups, but normally cause an entry in `root` within 1 s too.
  */
 const ROOT_BEHIND_MS_MAX = 5_000;
-/** A replica out of contact for this long is stale. Generous, as stopping servers takes time. */
+/** Recovery flags a replica whose last peer contact is this far behind the `root` log's end. */
 const UNHEARD_MS_MAX = 15 * 60_000;
 
-/** What a forced recovery from quorum loss, using one stopped server's replica, would do. */
+/** The plan for recovering from quorum loss with the metadata replica of one stopped server. */
 export interface RecoveryPlan {
   readonly recovery: Recovery;
   /** The metadata node whose replica survives. */
@@ -44,23 +44,24 @@ export interface RecoveryPlan {
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The Raft groups whose surviving replica has lost entries, is corrupt, or has diverged. */
   readonly damagedGroups: readonly string[];
-  /** The Raft groups whose replica is from a server that lost contact long before the others. */
+  /** The Raft groups whose surviving replica may be stale, as its server lost contact early. */
   readonly oldGroups: readonly { readonly group: string; readonly heardMs: number }[];
   /**
    * True when the root group lags the index groups, so objects may refer to buckets, encryption
    * keys or placement groups that it lacks.
    */
   readonly isRootBehind: boolean;
-  /** A backup on the disks of this server that is newer than the replica. */
+  /** A backup on this server's disks that is newer than the metadata that recovery would keep. */
   readonly newerBackup: string | null;
-  /** Carries the plan out. Returns the next steps, for the operator. */
+  /** Performs the metadata recovery. Returns the operator's next steps. */
   readonly confirm: () => Promise<string[]>;
 }
 
 /**
- * Plans a recovery from this stopped server's replica. Only `confirm` changes anything.
+ * Plans a recovery from this stopped server's replica. Only the plan's `confirm` changes anything.
  *
- * @param choice `aboveEpoch`: see `requireSurvivor`. `from`: metadata directories of other servers.
+ * @param choice.aboveEpoch the number of the last disaster recovery, as given by the operator
+ * @param choice.from metadata directories of other servers
  * @throws StoreError INVALID_ARGUMENT without a replica; UNAVAILABLE while the server runs;
  *   PRECONDITION_FAILED while a metadata node responds; UNAUTHENTICATED for a wrong secret
  */
@@ -122,7 +123,10 @@ export async function planRecovery(
   };
 }
 
-/** Throws INVALID_ARGUMENT unless `directory` has a peer's replica of our cluster and epoch. */
+/**
+ * Throws INVALID_ARGUMENT unless `directory` holds another server's metadata replica, from the same
+ * cluster and with the same number of disaster recoveries as ours.
+ */
 function requireSibling(files: FileSystem, directory: string, data: string): string {
   const refuse = (reason: string): never => {
     throw invalidArgument(

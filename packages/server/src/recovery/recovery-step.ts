@@ -31,10 +31,10 @@ export interface Survivor {
 /**
  * Checks that this server is stopped and that no metadata node responds.
  *
- * @param aboveEpoch the epoch of a recovery that the operator knows of, which stopped servers
- *   cannot report
+ * @param aboveEpoch the number of the last disaster recovery, as given by the operator in case only
+ *   stopped servers know it
  * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED;
- *   INVALID_ARGUMENT when no epoch is above `aboveEpoch`
+ *   INVALID_ARGUMENT when `aboveEpoch` has reached the maximum number of recoveries
  */
 export async function requireSurvivor(
   config: ServerConfig,
@@ -61,11 +61,11 @@ export async function inspect(survivor: Survivor): Promise<readonly GroupEnd[]> 
 }
 
 /**
- * Describes the recovery that would begin now. Its epoch and its time are beyond all that the
- * replica, the directories of the server and the other servers have seen.
+ * Describes the disaster recovery that would begin now. Its epoch, which numbers the cluster's
+ * recoveries, exceeds every one known to this server or reported by the others.
  *
  * @param backup the source of the replica, if it was restored
- * @throws StoreError INVALID_ARGUMENT when the cluster has used up its epochs
+ * @throws StoreError INVALID_ARGUMENT when the epoch would exceed its maximum
  */
 export function nextRecovery(
   survivor: Survivor,
@@ -146,7 +146,7 @@ function replicaOf({ host, config, state, others = [] }: Survivor) {
   return { ...host, directory: metadataDirectory(config.data), others, indexGroups };
 }
 
-/** Opens the files with the last seen Raft position. Skips disks that are not mounted here. */
+/** Opens the files where this server notes the newest Raft position seen. Skips unmounted disks. */
 function historyFiles({ host, config, state }: Survivor): HistoryFile[] {
   const disks = [...state.disks.map(({ path }) => path), ...diskPaths(config)].filter((path) =>
     host.files.existsSync(join(path, 'disk.json')),

@@ -9,7 +9,7 @@ import { backupsOnDisks, openBackupLocations, rootKeyOf } from './backup-locatio
 import { checkRestore, restoreMetadata } from './restore-metadata';
 import type { RestoringServer } from './restore-metadata';
 
-/** A backup that was read in full and fits this server. */
+/** A verified backup that this server is ready to restore. */
 export interface RestorePlan {
   readonly id: string;
   readonly clusterId: string;

@@ -23,7 +23,7 @@ import type { Survivor } from './recovery-step';
 export interface RestoreSource {
   readonly cluster: Omit<KnownCluster, 'metadataPeers'>;
   readonly name: string;
-  /** The S3 addresses of the servers in the backup, to probe even without a data directory. */
+  /** The S3 addresses of the backed-up cluster's servers, to check whether they still run. */
   readonly servers: readonly HostPort[];
   /** When the backup's first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
@@ -61,10 +61,10 @@ export async function checkRestore(
 }
 
 /**
- * Makes a stopped server the only voter, with the metadata of a backup. The server needs no data
- * directory. A replica that it has is quarantined. Returns lines for the operator.
+ * Restores a metadata backup onto a stopped server, and makes it the only Raft voter. Any existing
+ * metadata files are moved aside. Returns messages for the operator.
  *
- * @throws StoreError as {@link checkRestore}, and the errors of `fill`. Call it again after those.
+ * @throws StoreError as {@link checkRestore}. After an error of `source.fill`, repeat the restore.
  */
 export async function restoreMetadata(
   sources: ConfigSources,
@@ -94,7 +94,7 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // A `server.json` without a cluster is not authoritative: prefer the name and zone on the disks.
+  // If `server.json` was written before joining a cluster, prefer the name and zone on the disks.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;

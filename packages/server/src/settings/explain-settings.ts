@@ -24,7 +24,7 @@ export async function explainSettings(configSources: ConfigSources, host: Host) 
   const stored: Record<string, unknown> = state?.cluster
     ? { ...state.cluster, name: state.name, zone: state.zone }
     : {};
-  // Show the parsed server config's values first: only they include machine-dependent defaults.
+  // Prefer these values, because `resolved` lacks the defaults that depend on the machine.
   const topLevel: Record<string, unknown> = { ...server, ...stored };
   const active = resolved.all.filter(({ isActive }) => isActive);
   const settings = active.map(({ name, field, given, value }) => {

@@ -38,7 +38,7 @@ interface Setting extends SettingDefinition {
   readonly names: readonly string[];
   /** The operator's value and its origin; undefined when the default applies. */
   readonly given: GivenSetting | undefined;
-  /** The value before validation, which can be sent to a worker. */
+  /** The raw value, before parsing and validation. */
   readonly input: unknown;
   readonly value: unknown;
   /** The validation errors. They never quote the value. */
@@ -145,8 +145,8 @@ function isInSection({ setting }: SettingWarning): boolean {
 }
 
 /**
- * True for a metadata setting given without its `metadata.` prefix. An invalid value does not fail
- * the startup, because release 1.0 validated it only when a replica started.
+ * True if an invalid value must not fail startup. For compatibility, that applies to metadata
+ * settings without the `metadata.` prefix, which release 1.0 checked only on starting a replica.
  */
 function isTolerated({ section, key, given }: Setting): boolean {
   return section === 'metadata' && given?.name === key;
@@ -191,7 +191,7 @@ function whyIgnored(definition: SettingDefinition | undefined): string {
   return `the server derives it from the top-level setting ${source}`;
 }
 
-/** Warnings for names without a role prefix that set different settings in several roles. */
+/** Warns of each setting given without a role prefix whose name exists in several roles. */
 function ambiguities(active: readonly Setting[]): SettingWarning[] {
   const unqualified = active.filter(({ key, given }) => given?.name === key && !isShared(key));
   return [...new Set(unqualified.map(({ key }) => key))].flatMap((setting) => {

@@ -19,8 +19,8 @@ export interface SettingDefinition {
 }
 
 /**
- * Maps each role setting that a server computes to the top-level setting that it derives from. An
- * operator can set these only for a standalone node (`azimuth ROLE`).
+ * Each key is a role setting that a server derives from the top-level setting in the value. An
+ * operator can set the role setting directly only for a standalone node (`azimuth ROLE`).
  */
 const MANAGED = {
   clusterId: 'join',
@@ -48,7 +48,7 @@ const MANAGED = {
 /** Fields of the role schemas on which an operator's value would have no effect. */
 const UNUSED = ['metadata.bulkMode', 'metadata.rootKey', 'storage.rootKey', 'storage.diskSharers'];
 
-/** The role settings that a server computes. The type keeps it from overriding any others. */
+/** The settings that a server computes for its roles (gateway, storage and so on). */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
 
 /** Returns all setting definitions. Imports the role packages lazily, as few commands need them. */
@@ -70,7 +70,7 @@ function define(section: NodeRole | null, schema: { shape: Record<string, z.ZodT
   });
 }
 
-/** If the server computes this role setting, returns the top-level setting it derives from. */
+/** For a setting of a role, such as `gateway`, the server-wide setting that sets it, if any. */
 export function managedBy({ section, key }: SettingDefinition): string | undefined {
   const sources: Partial<Record<string, string>> = MANAGED;
   return section === null ? undefined : sources[key];
@@ -80,20 +80,21 @@ export function isUnused({ name }: SettingDefinition): boolean {
   return UNUSED.includes(name);
 }
 
-/** True when an operator's value takes effect, on a server or on a node run by `azimuth ROLE`. */
+/** True if an operator can set it. `isStaticNode` means a node configured by `nodeId`. */
 export function isSettable(setting: SettingDefinition, isStaticNode: boolean): boolean {
   if (isUnused(setting)) return false;
   return isStaticNode ? setting.section !== null || setting.key === 'roles' : !managedBy(setting);
 }
 
-/** True for a key that means the same in every section that has it. */
+/** True for a setting that has the same meaning for every node role that accepts it. */
 export function isShared(key: string): boolean {
   return key in NODE_CONFIG_SHAPE || key in KEY_SERVER_SHAPE;
 }
 
 /**
- * Role defaults derived from top-level settings. Only a qualified name (`gateway.httpPort`)
- * overrides one. Release 1.0 ignored plain `httpPort`, so honouring it could move a port.
+ * Returns the per-service defaults that follow from top-level settings. Only a qualified name
+ * (`gateway.httpPort`) overrides them. Plain `httpPort` stays ignored as in release 1.0, so that an
+ * upgrade does not change a server's port.
  */
 export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<string, unknown> {
   return {
@@ -105,7 +106,7 @@ export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<
   };
 }
 
-/** Returns the setting `buckets`, for a launcher of servers. @throws StoreError INVALID_ARGUMENT */
+/** Validates and returns only the `buckets` setting. @throws StoreError INVALID_ARGUMENT */
 export async function requireBucketNames(
   files: FileSystem,
   sources: ConfigSources,

@@ -12,7 +12,7 @@ export const WAITING_MAX = Math.min(
 
 export interface Connection {
   readonly socket: Socket;
-  /** The index of the role's listening port that accepted the connection. */
+  /** Which of the service's listening ports accepted the connection, as an index. */
   readonly nth: number;
   readonly address: string;
   readonly firstBytes: Uint8Array;
@@ -20,8 +20,7 @@ export interface Connection {
 
 /**
  * Hands connections to one worker, one at a time, and counts its load. The main process holds each
- * until the worker accepts it, so a worker crash loses only accepted connections. `node:cluster`
- * would leave the client of the next one hanging.
+ * until the worker accepts it, so a worker crash loses only accepted connections.
  *
  * Client addresses are served round-robin, so a flood delays and evicts only its own connections.
  */
@@ -42,7 +41,7 @@ export class ConnectionQueue {
     return this.#offered?.id ?? null;
   }
 
-  /** Queues a connection. On overflow, drops the oldest one of the address with the most. */
+  /** Queues a connection. On overflow, the client with the longest queue loses its oldest one. */
   add(connection: Connection): void {
     getOrAdd(this.#waiting, connection.address, () => []).push(connection);
     this.#waitingCount += 1;
@@ -77,7 +76,7 @@ export class ConnectionQueue {
     this.#offer();
   }
 
-  /** Gives up an offered connection whose descriptor has not reached the worker. */
+  /** Drops the connection being handed to the worker, because its descriptor did not arrive. */
   abandon(id: number): void {
     if (this.#offered?.id !== id) return;
     this.accept(id);

@@ -19,7 +19,7 @@ export interface WorkerSpec {
   readonly identity: NodeIdentity;
   readonly history: History;
   readonly unresponsivePeers: readonly string[];
-  /** The storage node's session secret. Set only for the role `storage`. */
+  /** The secret from which MAC keys for shard requests derive. Set only for the role `storage`. */
   readonly sessionSecret?: SessionSecret;
 }
 
@@ -77,7 +77,7 @@ export interface Handover {
 export function followHistory(seen: LocalNodes['seen'], isEachStep: boolean, pass: () => void) {
   let epoch = seen.recoveryEpoch;
   return seen.listen(() => {
-    // Defer `pass`, because `seen.markIndex` is updated only after this listener has run.
+    // Defer the callback: some fields of `seen` are updated only after this listener returns.
     if (isEachStep || seen.recoveryEpoch !== epoch) queueMicrotask(pass);
     epoch = seen.recoveryEpoch;
   });

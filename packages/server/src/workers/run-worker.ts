@@ -41,7 +41,7 @@ export function runWorker(): void {
 class HostedWorker {
   readonly #main: Channel<MainCalls>;
   readonly #nodes = new NodeSet(systemHost);
-  /** The worker's TCP servers, by port index; null once closed. */
+  /** The worker's TCP servers, in the order in which they began to listen; null once closed. */
   readonly #servers: (Server | null)[] = [];
   readonly #listeners = new Map<string, ((message: never) => unknown)[]>();
   readonly #diskCalls = new Map<number, AbortController>();
@@ -76,7 +76,7 @@ class HostedWorker {
     });
   }
 
-  /** Gives a connection to its server, in the state in which that server would have accepted it. */
+  /** Passes a connection that the main process accepted to the matching server in this worker. */
   async take({ connectionId, nth, firstBytes }: Handover, handle: object): Promise<void> {
     await this.#main.call('accept', connectionId);
     const server = this.#servers[nth] as

@@ -26,7 +26,7 @@ export interface NodeInWorkers {
   readonly launch: Launch;
 }
 
-/** Runs a node in workers. To its host it looks like a node in this process. */
+/** Runs one server role, such as the gateway, in child processes that act as a single service. */
 export function startInWorkers(
   context: ServerContext,
   node: NodeInWorkers,
@@ -61,7 +61,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   const sources = node.sourcesOf(false);
   const settings = parseGatewayConfig(sources, context);
   const count = splitOf(context).gateway;
-  // The default body memory is capped per process, so compute it from one worker's share of RAM.
+  // The default memory for object bodies has a per-process cap, so compute it for one worker.
   const defaultShareMin = defaultBodyMemoryBytes(
     context.process.usableMachine().memoryBytes / count,
   );

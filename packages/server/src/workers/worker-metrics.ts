@@ -27,7 +27,7 @@ export class WorkerMetrics extends Registry {
     this.#clock = clock;
   }
 
-  /** Carries over the counters of a worker whose process has exited. */
+  /** Keeps an exited worker's counters in the summed metrics, so that those never decrease. */
   retire(worker: Source): void {
     const last = this.#last.get(worker) ?? [];
     this.#last.delete(worker);

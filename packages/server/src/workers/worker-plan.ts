@@ -6,9 +6,9 @@ const MIB = 1024 * 1024;
 const DISK_WORKERS_SHARE = 1 / 3;
 
 export interface SharedLimit {
-  /** Each worker's minimum part of the limit. Fewer workers start if the limit is too low. */
+  /** Each worker's minimum share of a server-wide limit. It caps the number of workers. */
   readonly shareMin: number;
-  /** The least share per worker when the limit is not configured. The default grows to fit. */
+  /** Each worker's minimum part of a limit left at its default, which is raised to provide it. */
   readonly defaultShareMin?: number;
 }
 
@@ -68,7 +68,7 @@ export function diskSettingsOfWorker(
   return {
     diskPaths: disksOfWorker(diskPaths, index, count),
     diskSharers,
-    // A disk that was unmounted under a running node must not be formatted as a new one.
+    // On a restart, mark all disks as used, so that an unmounted one is not formatted as new.
     usedDiskPaths: isReopened ? diskPaths : usedDiskPaths,
   };
 }

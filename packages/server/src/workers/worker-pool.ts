@@ -15,7 +15,7 @@ import type { WorkerOptions } from './worker';
 import { WorkerMetrics } from './worker-metrics';
 import type { Launch } from './worker-process';
 
-/** Timeout of a call between sibling workers. Shorter than that of a call between gateways. */
+/** Timeout of a call between two worker processes of the same server. */
 const SIBLING_TIMEOUT_MS = 500;
 /** Consecutive failed starts of a metadata or storage worker after which the server exits. */
 const FAILED_STARTS_MAX = 3;
@@ -38,10 +38,7 @@ export interface WorkerPoolOptions {
   readonly logger: Logger;
 }
 
-/**
- * The workers of one role. It owns their ports, passes their messages on, and shares with them what
- * the nodes of a single process share through `LocalNodes`.
- */
+/** Runs the worker processes of one role, listens on their ports, and relays their messages. */
 export class WorkerPool implements NodeEndpoints {
   readonly workers: readonly Worker[];
   readonly registry: WorkerMetrics;
@@ -89,8 +86,7 @@ export class WorkerPool implements NodeEndpoints {
   }
 
   /**
-   * Gives a connection to the worker with the fewest connections from its client address, then with
-   * the fewest overall. So every connection limit is spread evenly over the workers.
+   * Hands a connection to the worker with the fewest from that address, then the fewest overall.
    */
   dispatch(connection: Connection): void {
     const rank = ({ isAvailable, isRunning, connections: { load } }: Worker): number[] => [
@@ -103,7 +99,7 @@ export class WorkerPool implements NodeEndpoints {
     else best.connections.add(connection);
   }
 
-  /** Why the pool is not ready or active, or null. Stopped gateways are ignored while one runs. */
+  /** Why a worker fails the health check `what`, or null. One running gateway worker is enough. */
   #notReadyReason(what: 'whyNotReady' | 'whyNotActive'): string | null {
     const running = this.workers.filter(({ isRunning }) => isRunning);
     const needed = this.#options.role === 'gateway' && running.length > 0 ? running : this.workers;
@@ -129,7 +125,7 @@ export class WorkerPool implements NodeEndpoints {
       onUnavailable: () => {
         if (role === 'metadata') local.unresponsivePeers.clear();
         if (!worker.isRunning) this.registry.retire(worker);
-        // Redistribute only gateway connections. A disk's must wait for the replacement worker.
+        // Any gateway worker can take over a queued connection. Other roles wait for a restart.
         if (role === 'gateway')
           for (const each of worker.connections.takeBack()) this.dispatch(each);
       },
@@ -147,7 +143,7 @@ export class WorkerPool implements NodeEndpoints {
     return {
       listen: (nth, address) => getOrAdd(this.#ports, nth, () => this.#listen(nth, address)).port,
       unlisten: (nth) => {
-        // A worker that fails to start calls this too, so close the shared port only at shutdown.
+        // Workers share the port, so keep it open when one unlistens because it failed to start.
         if (this.#isClosing) this.#ports.get(nth)?.server.close();
       },
       noteHistory(history, markIndex) {
@@ -185,7 +181,7 @@ export class WorkerPool implements NodeEndpoints {
     return { server, port: systemNetwork.listen(server, address) };
   }
 
-  /** Forwards Raft history and peer health to the workers. Returns a function that stops it. */
+  /** Relays the known Raft log position and peer health to workers. Returns a stop function. */
   #share(): () => void {
     const { role, local } = this.#options;
     const isMetadata = role === 'metadata';

@@ -13,9 +13,9 @@ export interface WorkerProcess extends Channel<WorkerCalls> {
   readonly pid: number | undefined;
   /** Resolves when the process exits, with the signal or the exit code. */
   readonly ended: Promise<string>;
-  /** Sends the worker a socket's descriptor. Keep `socket` paused and open until `accept`. */
+  /** Passes a socket to the worker. Keep it paused and open until the worker acknowledges it. */
   handOver(message: Handover, socket: Socket): void;
-  /** Disconnects IPC, which makes the worker exit. Its node must have stopped. */
+  /** Disconnects IPC, which makes the worker exit. Stop the service that it runs first. */
   release(): void;
   kill(): void;
 }
@@ -57,7 +57,7 @@ export function launcherOf(
       pid: child.pid,
       ended,
       // Send the raw handle, like `node:cluster`. Given a `Socket`, Node would close our copy and
-      // start reading in the worker before the worker has accepted it.
+      // start reading in the worker, before the worker has confirmed that it takes the connection.
       handOver: (message, socket) =>
         send(message, (socket as unknown as { _handle: SendHandle })._handle),
       release: () => (child.connected ? child.disconnect() : undefined),

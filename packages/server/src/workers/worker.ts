@@ -164,8 +164,8 @@ export class Worker implements Channel<WorkerCalls> {
         // Ignore the health of a starting worker, which does not know its disks yet.
         if (this.isRunning) this.health = health;
         this.#unresponsiveMs = 0;
-        // IPC is ordered, so a connection offered before this poll and still not accepted never
-        // arrived. Node drops it when the worker is out of file descriptors.
+        // IPC is ordered, so a socket sent to the worker before this health call and still not
+        // accepted was lost. Node drops it when the worker is out of file descriptors.
         if (stuckId !== null) this.connections.abandon(stuckId);
       };
       if (!isPolling) process.call('health').then(onHealth, () => undefined);
@@ -178,7 +178,7 @@ export class Worker implements Channel<WorkerCalls> {
         this.isRunning && this.health?.whyNotReady === null
           ? untilBeatMs(clock)
           : POLL_UNTIL_READY_MS;
-      // Aligning to the shared timer tick shortens a pause slightly, so round up the time counted.
+      // Round up, so that slightly short pauses do not delay hang detection by a whole poll.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();

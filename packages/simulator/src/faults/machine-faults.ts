@@ -14,7 +14,7 @@ type SimulatedFault = Fault<SimulatedDeployment>;
 type SimulatedRun = Run<SimulatedDeployment>;
 
 const DAY_MS = 86_400_000;
-/** Clock step ranges: within the cluster's tolerance, within SigV4's 15 minutes, and beyond. */
+/** [min, max] sizes of injected clock jumps. Only the last exceeds SigV4's 15-minute limit. */
 const CLOCK_STEPS_MS = [
   [500, 60_000],
   [300_000, 900_000],
@@ -191,7 +191,7 @@ const FAULTS: readonly SimulatedFault[] = [
   },
 ];
 
-/** Flips bits in files. The servers count as damaged until the run ends, as a scrub takes days. */
+/** Flips bits in files. The fault counts as active until the run ends, as a scrub takes days. */
 const CORRUPTION: Action<SimulatedDeployment> = {
   name: 'corruption',
   weight: 2,

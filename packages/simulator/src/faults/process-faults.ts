@@ -7,7 +7,7 @@ import { checkAvailability } from '../workload';
 import { actionOf, pickVictims, withFault } from './fault';
 import type { Fault, Heal } from './fault';
 
-/** Stops `victims` with `end`. Healing restarts those that are still part of their region. */
+/** Stops `victims` with `end`. Returns functions that restart them, unless removed by then. */
 export async function takeDown(
   victims: readonly Server[],
   end: (server: Server) => Promise<void>,
@@ -39,7 +39,7 @@ const FAULTS: readonly Fault<Deployment>[] = [
   },
 ];
 
-/** Fails some servers repeatedly, and then another zone while flap damping may keep them out. */
+/** Makes some servers flap, then fails another zone while they may still be marked down. */
 const FLAPPING: Action = {
   name: 'flapping',
   weight: 1,
@@ -70,7 +70,7 @@ const FLAPPING: Action = {
   },
 };
 
-/** Faults injected through process signals, so they also work on real, unsimulated servers. */
+/** Faults injected by sending signals to processes. They also work on real servers. */
 export const PROCESS_FAULTS: Participant = {
   actions: [...FAULTS.map(actionOf), FLAPPING],
   meanGapMs: 6_000,

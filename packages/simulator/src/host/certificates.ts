@@ -8,7 +8,7 @@ import { AUTHORITY_LIFETIME_MS, CERTIFICATE_LIFETIME_MS, identityUri } from '@az
 import type { Certificate, RpcTransport } from '@azimuth/rpc';
 
 interface SimulatedCertificate extends Certificate {
-  /** Identifies the key of the authority. */
+  /** Identifies the key of the CA that issued this certificate. */
   readonly issuer: string;
   readonly notAfterMs: number;
 }
@@ -38,7 +38,7 @@ export const simulatedIssuer: Pick<RpcTransport, 'deriveAuthority' | 'issueCerti
   },
 };
 
-/** Returns null unless an authority in `caPem` issued the certificate, and neither has expired. */
+/** Returns the certificate if a CA in `caPem` issued it and both are unexpired; otherwise null. */
 export function verifyCertificate(
   certPem: Buffer,
   caPem: Buffer,

@@ -15,12 +15,12 @@ const SYN_BACKOFF: Backoff = { timeoutMs: 1_000, count: 7 };
 const DATA_BACKOFF: Backoff = { timeoutMs: 200, count: 16 };
 const RETRANSMISSION_MS_MAX = 120_000;
 
-/** Receives the events of a connection, each as an event of its process. */
+/** The callbacks of one end of a simulated connection. */
 export interface ConnectionHandler<Message> {
   /** The peer's kernel has accepted the connection. Only the client's end gets this. */
   onOpen?(): void;
   onMessage(message: Message): void;
-  /** Called when a network fault may begin. Until then, the handler needs no keepalive pings. */
+  /** Called when packets may start to be delayed or lost. Until then, no keepalives are needed. */
   onImpaired?(): void;
   /** The final event; `error` is null for a clean close. Not called on the end that closes. */
   onClose(error: NodeJS.ErrnoException | null): void;
@@ -42,11 +42,11 @@ type Packet =
 const RESET: Packet = { kind: 'error', syscall: 'read', code: 'ECONNRESET' };
 
 /**
- * One end of a reliable, ordered message connection that fails like TCP. A message is any value, is
- * not copied, and costs one event. Flow control is left to the layer above.
+ * One end of a reliable, ordered message connection that fails like TCP. Messages are passed by
+ * reference. Flow control is left to the layer above.
  *
- * While a link is down, the sender retransmits with exponential backoff. So after a partition a
- * connection can stay silent for as long again, up to two minutes.
+ * While a link is down, the sender retransmits with exponential backoff. So after a partition
+ * heals, a connection can stay silent for as long as the partition lasted, up to two minutes.
  */
 export class Connection<Message> {
   readonly process: SimulatedProcess;
@@ -59,7 +59,7 @@ export class Connection<Message> {
   #peer: Connection<unknown> | null = null;
   /** Packets that wait for the handshake or for a retransmission; null while packets flow. */
   #unsent: Packet[] | null = null;
-  /** Packets on their way to this process. Each has one event, which takes the oldest. */
+  /** Packets on their way to this process, delivered in order. */
   readonly #inbox: Packet[] = [];
   #lastArrivalMs = 0;
 
@@ -254,7 +254,7 @@ export class Connection<Message> {
   #adopt(accept: () => ConnectionHandler<unknown> | null): void {
     const handler = this.#table.has(this) ? accept() : null;
     if (handler === null) this.reset();
-    // Check the table again: `accept` may have closed the connection at once.
+    // Check again that the connection is open: `accept` may have closed it.
     else if (this.#table.has(this)) this.#handler = handler;
   }
 }

@@ -42,7 +42,7 @@ export class Fabric {
     for (const connection of machine.connections) connection.vanish();
   }
 
-  /** Boots a machine. It refuses new connections, and resets those of its previous boot. */
+  /** Powers on a machine. Nothing listens yet, and connections from its last boot get resets. */
   powerOn(address: string): void {
     this.machine(address).hasPower = true;
   }

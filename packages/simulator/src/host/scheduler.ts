@@ -29,7 +29,7 @@ interface Event extends Timed {
  * between events, so a run depends only on its inputs.
  */
 export class Scheduler {
-  /** True virtual time since the start. */
+  /** Virtual time since the start, unaffected by any machine's simulated clock error. */
   nowMs = 0;
   eventCount = 0;
   /** A hash over the time and the process of every event so far. */
@@ -172,7 +172,7 @@ export class SimulatedProcess {
     return this.scheduler.at(this.scheduler.nowMs + delayMs, callback, this);
   }
 
-  /** Registers what the kernel cleans up at the exit. Returns the function that removes it. */
+  /** Calls `listener` when this simulated process dies. Returns a function that unregisters it. */
   onExit(listener: () => void): () => void {
     this.#exitListeners.add(listener);
     return () => this.#exitListeners.delete(listener);

@@ -24,7 +24,7 @@ export class SimulatedHttpServer extends Server {
 
   constructor(process: SimulatedProcess, options: ServerOptions) {
     const states = new Map<Socket, HttpState>();
-    /** Sets a virtual `Date`, and cancels the headers timeout: the request head is parsed. */
+    /** Created once a request's headers are parsed. Uses simulated time for the `Date` header. */
     class Response extends ServerResponse {
       constructor(...args: ConstructorParameters<typeof ServerResponse>) {
         super(...args);
@@ -37,7 +37,7 @@ export class SimulatedHttpServer extends Server {
     super({ ...options, ServerResponse: Response as typeof ServerResponse });
     this.#process = process;
     this.#states = states;
-    // Wrap Node's listener instead of adding one: the gateway calls only the first one directly.
+    // Keep a single `connection` listener: the gateway takes the first and calls it directly.
     const [parse] = this.listeners('connection') as ((socket: Socket) => void)[];
     this.removeAllListeners('connection').on('connection', (socket: Socket) => {
       this.#track(socket);

@@ -13,7 +13,7 @@ export type Segment = Buffer | null | number;
 
 type Callback = (error?: Error | null) => void;
 
-/** What libuv reads at a time. Also the high-water mark, whose default differs by Node version. */
+/** Maximum bytes per socket read, as in libuv. Also the stream's `highWaterMark`. */
 const READ_BYTES_MAX = 64 * 1024;
 /** The smallest TCP window. Each socket multiplies it by 1, 2, 4, 8 or 16. */
 const WINDOW_BYTES_MIN = 256 * 1024;
@@ -24,10 +24,7 @@ const READ_MS = 1 / 64;
 /** libuv sends ten keep-alive probes, one each second. */
 const KEEP_ALIVE_PROBING_MS = 10_000;
 
-/**
- * A `net.Socket` over a simulated connection: a byte stream with flow control, half-close, random
- * segmentation and in-place reads. Its timeouts run in virtual time.
- */
+/** A simulated `net.Socket`, with flow control, half-close, short reads and virtual timeouts. */
 export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment> {
   connecting = false;
   bytesRead = 0;

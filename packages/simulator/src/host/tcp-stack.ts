@@ -92,7 +92,7 @@ export class TcpStack {
       forget();
     };
     const forget = process.onExit(close);
-    // A dead process must not bind: the event in which it exits still runs to its end.
+    // A simulated process finishes its current callback after it exits, but must not bind then.
     if (process.isAlive) listeners.set(port, listener);
     return { port, close };
   }

@@ -7,8 +7,8 @@ import type { SimulatedProcess } from './scheduler';
 const FIELDS_LENGTH_MAX = 400;
 
 /**
- * A logger that writes to the timeline. Log messages are constants, so each is a coverage counter
- * too. A logged programming error fails the run, even if an error boundary has contained it.
+ * A logger that writes to the simulation's timeline, and counts each message for coverage. Logging
+ * a programming error fails the run, even if the server caught it.
  */
 export function timelineLogger(
   recorder: Recorder,

@@ -8,9 +8,9 @@ import type { Period } from './key-history';
 export const OUTAGE_MS_MAX = { read: 5_000, write: 10_000 } as const;
 
 /**
- * Returns the time by which a request through `gateway`, with its retries, has to succeed. Each
- * start or end of a disruption restarts the allowed outage. Returns Infinity when availability is
- * not guaranteed: more than one zone of three is disrupted, or the gateway's own zone is.
+ * Returns the deadline for a request through `gateway`, with its retries: `OUTAGE_MS_MAX` after it
+ * was sent or after a disruption last began or ended, whichever is later. Returns Infinity if more
+ * than one zone of three is disrupted, or the gateway's own zone is.
  */
 export function promisedByMs(
   disruptions: Disruptions,
@@ -28,8 +28,8 @@ export function promisedByMs(
 }
 
 /**
- * True when one request took longer than the allowed outage. Always false during a partial failure
- * such as a cut link, where the client is expected to retry through another gateway.
+ * True when a request took longer than a zone failover may take. Always false during a partial
+ * failure such as a cut link, where the client is expected to retry through another gateway.
  */
 export function isLate(
   disruptions: Disruptions,

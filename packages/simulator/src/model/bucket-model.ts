@@ -7,21 +7,21 @@ import type { Encryption, KeyRole } from './key-model';
 import type { Observation } from './key-specification';
 import type { RegionModel } from './model';
 
-/** `limited` has a quota, and `mirrored` replicates in both directions. */
+/** The simulation's test buckets. `limited` has a quota; `mirrored` has two-way replication. */
 export type BucketName = 'plain' | 'versioned' | 'locked' | 'limited' | 'mirrored';
 
 /** All pages of one listing. */
 export interface Listing extends Period {
   readonly prefix: string;
   readonly hasVersions: boolean;
-  /** The keys at which a page ended. */
+  /** The object keys at the page boundaries of this listing. */
   readonly splitKeys: readonly string[];
   readonly entries: readonly ListedVersion[];
 }
 
 /** Key prefix of the objects that availability probes write. The model ignores them. */
 export const PROBE_PREFIX = 'probe/';
-/** How many purged keys stay in the model, to explain late requests and restores. */
+/** How many fully deleted keys the model remembers, in case a late write or restore revives one. */
 const PURGED_KEYS_MAX = 300;
 
 /** What the clients know of one bucket in one region. */
@@ -31,7 +31,7 @@ export class BucketModel {
   readonly isVersioned: boolean;
   readonly hasObjectLock: boolean;
   readonly keys = new Map<string, KeyModel>();
-  /** The keys that are not purged, oldest first. */
+  /** The keys that may still have versions, oldest first. */
   readonly liveKeys = new Set<KeyModel>();
   /** When clients last resumed using the bucket after `suspend`; Infinity while suspended. */
   suspendedUntilMs = -Infinity;
@@ -57,7 +57,7 @@ export class BucketModel {
     return this.suspendedUntilMs === Infinity;
   }
 
-  /** True when a rewind or a rollback may have brought deleted objects back. */
+  /** True if the bucket or its region was reset to a past state, which can undo deletes. */
   get wasReverted(): boolean {
     return Math.max(this.rewoundUntilMs, this.home.rolledBackAtMs) > -Infinity;
   }
@@ -91,7 +91,7 @@ export class BucketModel {
     return key;
   }
 
-  /** Returns the model of a listed key, even one that was purged and came back with a restore. */
+  /** Returns a key's model. An unknown key gets one that predicts nothing about its state. */
   keyNamed(name: string): KeyModel {
     return (
       this.keys.get(name) ??
@@ -99,7 +99,7 @@ export class BucketModel {
     );
   }
 
-  /** Records that a key has no versions left, and forgets the oldest such key. */
+  /** Records that a key has no versions left. Keeps only the last `PURGED_KEYS_MAX` such keys. */
   markPurged(key: KeyModel): void {
     if (this.liveKeys.delete(key)) this.#purged.push(key);
     for (const { name } of this.#purged.splice(0, this.#purged.length - PURGED_KEYS_MAX)) {

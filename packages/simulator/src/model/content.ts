@@ -24,7 +24,7 @@ export function copyOf(content: Content, serial: number): Content {
   return [...content.split('-', 2), serial].join('-');
 }
 
-/** Generates a body. It is a key stream, so misplaced blocks never compare equal. */
+/** Generates a deterministic pseudorandom body, so that misplaced blocks never compare equal. */
 export function bytesOf(content: Content): Buffer {
   const key = hash('md5', content.slice(0, content.indexOf('-')), 'buffer');
   const bytes = createCipheriv('aes-128-ctr', key, key).update(Buffer.alloc(sizeOf(content)));

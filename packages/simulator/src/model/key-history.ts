@@ -26,7 +26,7 @@ export class KeyHistory {
   readonly mutations = new Set<Operation>();
   readonly #isVersioned: boolean;
   readonly #queries = new Set<Operation>();
-  /** The distinct queries since the last mutation, each with its latest repetition. */
+  /** For each read and result since the last mutation, its latest duplicate; null if seen once. */
   readonly #repetitions = new Map<string, Operation | null>();
 
   constructor(isVersioned: boolean) {
@@ -62,7 +62,7 @@ export class KeyHistory {
     return [...this.mutations].filter((each) => each.fromMs <= toMs && each.toMs >= fromMs);
   }
 
-  /** Checks linearizability. `latestWallMs` maps a run time, or Infinity for now, to wall time. */
+  /** Checks linearizability. `latestWallMs` maps simulation time (Infinity: now) to wall time. */
   check(latestWallMs: (atMs: number) => number): LinearizabilityVerdict {
     const operations = this.#operations().map(({ input, output, fromMs, toMs }, serial) => ({
       input: { input, serial, latestWallMs: latestWallMs(toMs) },

@@ -62,7 +62,7 @@ export class KeyModel {
   /** Records that a mutation is sent now. Returns the function that records its outcome. */
   begin(input: KeyInput): (outcome: Outcome) => void {
     const { model } = this.bucket.home;
-    // The model expires a key only once, but removing a delete marker lets it expire again.
+    // Without its delete marker, lifecycle may expire the key again, which is not modelled.
     if (this.#mayExpire && input.kind === 'delete-version' && this.known.get(input.id)?.isMarker)
       this.isPredictable = false;
     const operation = this.history.begin(input, model.now());
@@ -86,14 +86,14 @@ export class KeyModel {
     this.bucket.home.model.unchecked.add(this);
   }
 
-  /** Allows lifecycle to expire the key from `dueWallMs` on, measured without clock skew. */
+  /** Records that lifecycle may expire the key once the true, unskewed time reaches `dueWallMs`. */
   allowExpiry(dueWallMs: number): void {
     this.#mayExpire = true;
     const steps = this.bucket.isVersioned ? EXPIRY_STEPS : 1;
     for (let step = 0; step < steps; step += 1) this.begin({ kind: 'expire', dueWallMs });
   }
 
-  /** Records that the key returns now to a state that it had in a period. */
+  /** Records that the key is restored to the state that it had at some moment in `period`. */
   rollBack(period: Period): void {
     if (this.history.mutationsIn({ ...period, toMs: Infinity }).length === 0) return;
     if (this.#mayExpire) this.isPredictable = false;
@@ -101,15 +101,15 @@ export class KeyModel {
   }
 
   /**
-   * Records a bucket rewind that ran in `during`, back to some moment in `to`. If complete, it must
-   * have reverted the key, unless the key was written meanwhile or its old version may be gone.
+   * Records a point-in-time restore of the bucket to some moment in `to`. If it completed, the key
+   * must be reverted, unless it was written `during` the restore or a version was deleted by id.
    */
   rewind(to: Period, during: Period, isComplete: boolean): void {
     const { history } = this;
     const later = history.mutationsIn({ ...to, toMs: Infinity });
     if (later.length === 0) return;
     if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
-    // A write in flight at `to` may be dated before it, so the rewind may restore that write too.
+    // A write in flight at the restore's target time may count as earlier, and be restored too.
     const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
     const isCertain =
       isComplete &&

@@ -1,6 +1,6 @@
 /**
- * The sequential specification of one S3 key. Labels such as V-6 refer to docs/s3-rules.md.
- * Restores and rewinds are operations too, so one linearizability check covers them.
+ * The sequential specification of one S3 key, for the linearizability check. It includes backup
+ * restores and point-in-time rollbacks. Labels such as V-6 refer to docs/s3-rules.md.
  */
 import type { SequentialModel } from '@azimuth/game-day';
 
@@ -59,9 +59,9 @@ export type KeyInput =
   | VersionChange
   | Query
   | { readonly kind: 'delete'; readonly ifEtag?: string | undefined }
-  /** One lifecycle action on a key that is written only once. */
+  /** A lifecycle expiration: adds a delete marker, or deletes the oldest version. */
   | { readonly kind: 'expire'; readonly dueWallMs: number }
-  /** `snapshot` saves the versions under a label, for a later `restore` or `rewind`. */
+  /** `snapshot` saves the key's versions under `label`. The other two revert to that state. */
   | { readonly kind: 'snapshot' | 'restore' | 'rewind'; readonly label: number };
 
 export interface KeyOutput {
@@ -74,13 +74,13 @@ export interface KeyOutput {
 /** An operation's input, with its position in the key's history. */
 export interface KeyCall {
   readonly input: KeyInput;
-  /** Identifies the call within its key. */
+  /** The call's sequence number among all operations on the same object key. */
   readonly serial: number;
-  /** The latest true wall time at which the call can have taken effect. */
+  /** The latest time, free of simulated clock skew, at which the call can have taken effect. */
   readonly latestWallMs: number;
 }
 
-/** A modelled version. `id` and `etag` are null until revealed. A delete marker has no content. */
+/** A version or delete marker. `id` and `etag` are null until a response has shown them. */
 interface Version {
   /** The sequence number, within the key's history, of the call that created this version. */
   readonly serial: number;
@@ -224,8 +224,8 @@ function expire(state: State, { serial, latestWallMs }: KeyCall): State {
 }
 
 /**
- * Reverts to a snapshot. A restore replaces all versions. A rewind writes the snapshot's current
- * version again, without its Object Lock (V-30).
+ * Reverts a key to a saved state. `restore` (from a backup) replaces all its versions. `rewind`
+ * adds a copy of the version that was current then, without its Object Lock (V-30).
  */
 function revert(state: State, input: Extract<KeyInput, { label: number }>, serial: number): Next {
   const snapshot = state.snapshots.find(({ label }) => label === input.label);

@@ -9,7 +9,7 @@ import type { KeyModel } from './key-model';
 /** Whether a region takes the writes of clients. It is `unknown` during a switch. */
 export type RegionMode = 'active' | 'passive' | 'unknown';
 
-/** The period to which a restore or a forced recovery returns. */
+/** Bounds on the point in time to which a restore or a forced recovery reverts the data. */
 export interface Rollback {
   /** Everything that was acknowledged before this time must survive. */
   readonly fromMs: number;
@@ -25,9 +25,9 @@ const TICK_MS = 1e-6;
 const CLOCK_ERROR_MS = 250;
 /** If most clocks jump by up to this, cluster time follows at once (docs/operations/clocks.md). */
 const CLOCK_TOLERANCE_MS = 60_000;
-/** How long most clocks must stay beyond `CLOCK_TOLERANCE_MS` before cluster time follows them. */
+/** If most clocks jump by more than `CLOCK_TOLERANCE_MS`, cluster time follows after this long. */
 const CLOCK_HOLD_MS = 3_600_000;
-/** A restore may repeat a bucket rewind that ended up to this long before the restore point. */
+/** A bucket rollback that ended up to this long before a backup may run again after its restore. */
 const REWIND_REPEAT_MS = 60_000;
 
 /** What the clients know of one region. */
@@ -59,7 +59,7 @@ export class RegionModel {
 
   /**
    * How far cluster time may be ahead of the true time, given the clock faults so far. Wrong clocks
-   * in only one zone of three must not affect it (P6).
+   * in only one zone of three add nothing, as the cluster promises to tolerate them (P6).
    */
   clockErrorMs(): number {
     const { disruptions, clock } = this.model.run;
@@ -78,7 +78,7 @@ export class RegionModel {
 
 /**
  * What the store must contain, derived only from the requests and responses of clients. An operator
- * action that legitimately changes history declares that here.
+ * action that changes the contents, such as a restore, must update this model itself.
  */
 export class Model {
   readonly run: Run;
@@ -101,12 +101,12 @@ export class Model {
     return required(found, 'region');
   }
 
-  /** The buckets of a region, without those that are suspended. */
+  /** The buckets of a region that clients may currently use. */
   bucketsOf(region: Region): readonly BucketModel[] {
     return this.of(region).buckets.filter(({ isSuspended }) => !isSuspended);
   }
 
-  /** The run's time, strictly increasing: a request never overlaps the response before it. */
+  /** The current time in ms. Strictly increasing, so that no two events share a timestamp. */
   now(): number {
     this.#lastMs = Math.max(this.run.clock.monotonicMs(), this.#lastMs + TICK_MS);
     return this.#lastMs;
@@ -178,7 +178,7 @@ export class Model {
         key.rewind(to, during, outcome === 'done');
         key.isPredictable &&= hasTrueDates;
       }
-      // A rewind also changes the keys that came from the other region, and that replicates back.
+      // Reverting this bucket replicates to the other region, so stop predicting its keys.
       for (const key of mirror?.keys.values() ?? []) key.isPredictable = false;
     };
   }
@@ -188,7 +188,7 @@ export class Model {
     Object.assign(this.of(region), { mode, modeSinceMs: this.now() });
   }
 
-  /** Declares that reads of the existing keys may fail. They must never return wrong bytes. */
+  /** Tells the model that data was lost: reads of existing keys may fail, but not be wrong. */
   acceptLoss(region: Region): void {
     this.of(region).hasLostData = true;
     const buckets = this.of(region).buckets.flatMap((each) => [each, each.mirror ?? each]);

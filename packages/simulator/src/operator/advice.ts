@@ -8,15 +8,15 @@ export interface Advice {
 }
 
 /**
- * Matches `azimuth status` advice that the simulated operator ignores. No fault destroys a machine
- * for good, and none may make it necessary to give up committed metadata.
+ * Matches `azimuth status` advice to give up a machine or committed metadata. The simulated
+ * operator ignores it, because the cluster must recover from injected faults without such losses.
  */
 const INAPPLICABLE = /gone for good|if it is dead|before you run|to go on without/;
 
 /**
- * Extracts the commands that `azimuth status` advises, except read-only ones ("see", "read").
+ * Extracts the commands that the output of `azimuth status` tells the operator to run.
  *
- * @param removed the servers that are gone for good, which a restored cluster may still list
+ * @param removed destroyed servers. Advice such as "if it is dead, run …" applies only to these.
  */
 export function parseAdvice(output: string, removed: readonly string[] = []): Advice[] {
   return output.split('\n').flatMap((line) => {

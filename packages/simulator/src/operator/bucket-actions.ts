@@ -12,7 +12,7 @@ import { MINUTE_MS } from './region-admin';
 import type { RegionAdmin } from './region-admin';
 import { OWN_BUCKET } from './stored-objects';
 
-/** A recovery window that outlasts every run and clock step, even with short lifecycle days. */
+/** How long deleted versions stay recoverable: so long that none expires during a simulation. */
 const WINDOW_DAYS = 365;
 
 function pickBucket({ run, region }: RegionAdmin, random: Random, names?: string[]): BucketModel {
@@ -82,7 +82,7 @@ type Inputs = {
   readonly [Name in OperationName]?: (bucket: string, random: Random) => InputOf<Name>;
 };
 
-/** Declares an action that calls one of several admin operations, all invisible to clients. */
+/** Declares an action that calls a random operation of `inputs`. None may affect S3 clients. */
 export function oneOf(name: string, weight: number, inputs: Inputs) {
   const operations = Object.keys(inputs) as OperationName[];
   return task({
@@ -105,7 +105,7 @@ export const BUCKET_ACTIONS = [
     operations: ['RewindBucket', 'CancelRewind'],
     run(admin, random) {
       const toMs = admin.nowMs - Math.floor(logUniform(random, 1_000, MINUTE_MS));
-      // Prefer versioned buckets. Others reject a rewind unless they have a recovery window.
+      // Prefer versioned buckets: others may keep no old data to restore.
       const names = chance(random, 0.6) ? ['versioned', 'locked'] : undefined;
       return rewind(admin, pickBucket(admin, random, names), toMs, chance(random, 0.15));
     },

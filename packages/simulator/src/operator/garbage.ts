@@ -12,7 +12,7 @@ import { deleteCanaries, referencedBlobs, writeCanaries } from './stored-objects
 
 /** Key prefix of the canary objects that are written at setup, before any backup. */
 export const FIRST_CANARIES = 'first';
-/** Settings that collect orphan shards without their grace periods. Safe without clients. */
+/** Settings that delete unreferenced shards almost at once. Unsafe while requests are in flight. */
 const EAGER_COLLECTION = { orphanAgeMinMs: 1_000, orphanIntervalMs: 60_000, garbageGraceMs: 0 };
 
 export const DELETE_DURING_OUTAGE = procedure({

@@ -7,8 +7,8 @@ import { takeCensus } from './shard-census';
 import { referencedBlobs } from './stored-objects';
 
 /**
- * Time allowed for `azimuth status` to notice a stopped server. It keeps serving for 6 s after
- * SIGTERM, and then a 3 s timeout must expire.
+ * Time allowed for `azimuth status` to notice a stopped server. The server keeps serving for 6 s
+ * after SIGTERM, and then a 3 s timeout must expire.
  */
 const DETECTION_MS = 12_000;
 
@@ -55,7 +55,7 @@ export async function checkService(admin: RegionAdmin): Promise<void> {
     run.violate('honesty', 'a healthy cluster serves all data', [...causes, failure].join(': '));
 }
 
-/** Checks that the disks of a healthy cluster have every shard, in the zones that it claims. */
+/** Checks that a cluster that reports itself healthy has all shards, spread over enough zones. */
 export async function checkProtection(admin: RegionAdmin): Promise<void> {
   // Scan the disks twice, because one scan can miss a shard that is being moved or compacted.
   const suspects = await unprotectedBlobs(admin);

@@ -25,7 +25,7 @@ async function rotate(admin: RegionAdmin, setting: string, fresh: string, old: s
   await roll(admin, { [setting]: `${fresh},${old}` });
   await admin.ensure('ResealSecrets', {});
   await roll(admin, { [setting]: fresh });
-  // Forget the last backup: the operator has discarded the key that encrypts it.
+  // The last backup is encrypted with the key just discarded, so never try to restore it.
   admin.run.shared(Backups).last.delete(admin.region);
   admin.run.cover(`rotated ${setting}`);
 }

@@ -15,7 +15,7 @@ interface Task extends Omit<Action, 'run'> {
   run(admin: RegionAdmin, random: Random): Promise<unknown>;
 }
 
-/** Declares an action that may overlap any other. */
+/** Declares a simulated operator action that may run concurrently with any other. */
 export function task(declared: Task): Action {
   return {
     ...declared,
@@ -25,7 +25,7 @@ export function task(declared: Task): Action {
   };
 }
 
-/** Declares an action that is exclusive in its region. It queues briefly, or is skipped. */
+/** Declares an operator action. One runs per region; others wait up to `QUEUE_MS`, then give up. */
 export function procedure(declared: Task): Action {
   return task({
     ...declared,
@@ -39,8 +39,8 @@ export function procedure(declared: Task): Action {
 }
 
 /**
- * Waits until the region is healthy and free of injected faults, then runs `work`. Skips `work` if
- * the fault budget does not allow `effect` on `servers`, or if the wait exceeds two minutes.
+ * Waits up to two minutes for the region to be healthy, free of injected faults, and able to
+ * tolerate the disruption `effect` on `servers`. Then runs `work`; on timeout, skips it.
  */
 export async function whenHealthy(
   admin: RegionAdmin,

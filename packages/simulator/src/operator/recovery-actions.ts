@@ -99,7 +99,7 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   const zoneCount = (disks: Backup['disks']) =>
     new Set(disks.map(({ server }) => server.zone)).size;
   // Known defect (docs/simulation.md): if too many disks were replaced since the backup, the
-  // restored cluster takes their data for lost. Tolerate that only for the existing keys.
+  // restored cluster considers their data lost. Tolerate that for keys written before the restore.
   const missesMovedShards = zoneCount(gone) >= Math.min(2, zoneCount(backup.disks));
   if (missesMovedShards) run.cover('known defect: restore-misses-moved-shards');
   await loseMetadata(admin, first, random, async () => {
@@ -132,15 +132,14 @@ const RECOVER = procedure({
       const { run, region } = admin;
       const survivor = pick(random, region.servers);
       const fromMs = admin.nowMs;
-      // After a partition, TCP's backoff can keep a follower behind in a healthy cluster.
+      // Let followers catch up. After a recent fault, TCP's backoff can make that take longer.
       await run.clock.sleep(
         admin.isCalmSince(fromMs - RECOVERY_MS) ? FOLLOWER_LAG_MS : RECOVERY_MS,
       );
       const groups = (await admin.query('GetStatus', {}))?.raftGroups;
       const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
       if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
-      // Stop the server to recover from first, so that it lags and the recovery really loses
-      // writes.
+      // Kill `survivor` before the others, so that it lags and recovering from it loses writes.
       const end = run.disruptions.begin('lagging survivor', 'impaired', [survivor]);
       await survivor.kill();
       await admin.pause(pick(random, [0, 2_000, 20_000]));
@@ -157,7 +156,7 @@ const RECOVER = procedure({
 
 /**
  * Kills all servers, and calls `rescue` to recover the metadata on `first`. Each other server
- * restarts with its obsolete replica, without it, or without its data directory.
+ * restarts, at random, untouched, with its metadata wiped, or with its data directory wiped.
  */
 async function loseMetadata(
   admin: RegionAdmin,

@@ -15,9 +15,9 @@ export const MINUTE_MS = 60_000;
  * for garbage (10 min), and the delay until a backup is retried.
  */
 export const LIVENESS_MS = 20 * MINUTE_MS;
-/** The liveness deadline of a short run. Exceeds the 5 minutes until a backup is retried. */
+/** Time allowed to heal in a short simulation. It covers a failed backup's retry (5 min). */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
-/** Extra time for a disk drain after a clock step: it waits for blobs dated in the future. */
+/** Extra time allowed for draining a disk in a run that has injected a clock jump. */
 const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;
@@ -153,7 +153,7 @@ export class RegionAdmin {
     return response;
   }
 
-  /** Waits, but not beyond the end of the schedule. */
+  /** Sleeps, but returns early when the simulation ends its workload and faults. */
   pause(delayMs: number): Promise<void> {
     return this.run.clock.sleep(delayMs, this.run.ending).catch(() => undefined);
   }
@@ -169,7 +169,7 @@ export class RegionAdmin {
     return true;
   }
 
-  /** Polls for at most `limitMs`, and not beyond the end of the schedule. */
+  /** Polls until `isDone`. Gives up after `limitMs`, or when the simulation starts to wind down. */
   within(limitMs: number, isDone: () => Promise<boolean> | boolean): Promise<boolean> {
     const endMs = this.nowMs + limitMs;
     return this.poll(isDone, () => this.run.ending.aborted || this.nowMs > endMs);

@@ -8,7 +8,7 @@ import { RegionAdmin } from './region-admin';
 import type { Status } from './region-admin';
 import { diskIdAt, replaceUnusable, whileStopped } from './restart';
 
-/** Resolves when all damage in a region is repaired, or when the schedule is over. */
+/** Resolves when all damage in a region is repaired, or when the simulation run is ending. */
 export async function untilRepaired(run: Run, region: Region): Promise<void> {
   const admin = RegionAdmin.of(run, region);
   await admin.within(Infinity, async () => run.ending.aborted || (await isRepaired(admin)));
@@ -86,7 +86,7 @@ function addSuccessor({ region, removedServers, replaced }: RegionAdmin, name: s
   replaced.add(name);
 }
 
-/** Takes the next manual step of the replacement of a fenced disk. */
+/** Replaces a failed disk: the first call adds a new one, a later call removes the drained one. */
 async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): Promise<void> {
   const { ending, disruptions } = admin.run;
   const disks = status.storage.flatMap((node) => node.disks);
@@ -101,7 +101,7 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {
         server.removeDisk(path);
-        // The server may have stopped before it noted the drain, and would then require the disk.
+        // A server that stopped before learning of the drain would expect this disk at startup.
         await admin.command(server, 'server', 'declare-lost', path);
       });
     }

@@ -34,7 +34,7 @@ export async function replaceDirectories(
   paths: readonly string[],
 ): Promise<void> {
   server.wipe(paths);
-  // Ignore failures: the disk may be unregistered already. Any other cause fails the next startup.
+  // Ignore the result: the disk may be unregistered already. A real failure shows at startup.
   for (const path of paths) await admin.command(server, 'server', 'declare-lost', path);
 }
 

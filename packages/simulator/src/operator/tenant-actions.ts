@@ -1,4 +1,4 @@
-/** Simulated operator actions that also need S3 requests, sent to the operator's own buckets. */
+/** Simulated operator actions that combine admin commands with S3 requests. */
 import { hash } from 'node:crypto';
 
 import { textOf } from '@azimuth/s3-protocol';

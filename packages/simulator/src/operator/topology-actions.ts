@@ -68,7 +68,7 @@ const DRAIN_SERVER = procedure({
 });
 
 function untilDrained(admin: RegionAdmin, diskIds: readonly (string | undefined)[]) {
-  // Backups can delay a drain for hours, so the operator may give up.
+  // A drain can take hours, so short simulations give up on it early.
   const endMs = admin.nowMs + (admin.run.canWaitHours ? LIVENESS_MS : 3 * MINUTE_MS);
   const isDrained = async (): Promise<boolean> => {
     const disks = (await readStatus(admin))?.storage.flatMap((node) => node.disks) ?? [];

@@ -104,7 +104,7 @@ function* plansOf(options: Options): Generator<Plan, undefined> {
   }
 }
 
-/** Runs a plan again. A different trace is a violation of its own. */
+/** Runs a simulation again, and reports a violation if it is not deterministic. */
 async function replay(plan: Plan, first: TimedOutcome, worker: Worker): Promise<TimedOutcome> {
   const second = await worker.run(plan);
   if (second.traceHash === first.traceHash) return first;

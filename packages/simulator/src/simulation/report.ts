@@ -16,7 +16,7 @@ export function describeRun({ seed, topology, steps }: Plan, outcome: TimedOutco
   return `seed ${seed} (${layout}, ${steps.length} steps, ${cost}, trace ${traceHash}) ${verdict}`;
 }
 
-/** The schedule of a failed run, its faults and operator actions, and all that happened last. */
+/** Describes a failed run: its schedule, its faults and operator actions, and its last events. */
 export function describeFailure({ steps }: Plan, { timeline, violation }: TimedOutcome): string[] {
   const schedule = steps.map(({ atMs, action }) => `  +${formatTime(atMs)} ${action}`);
   const story = timeline.slice(0, -TIMELINE_TAIL).filter((line) => STORY.test(line));

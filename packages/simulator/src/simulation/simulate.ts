@@ -40,7 +40,7 @@ export async function simulate(plan: Plan): Promise<Outcome> {
   const world = { scheduler, random, recorder, fabric: new Fabric(seededRandom(nextSeed(random))) };
   const deployment = deploy(world, plan.topology);
   const onUncaught = (error: unknown): void => {
-    // Ignore errors of a killed process: its last event runs on, and its system calls throw.
+    // Ignore a killed process: its current callback keeps running, and all its system calls throw.
     if (scheduler.current?.isAlive !== false) recorder.crash('an event', error);
   };
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);

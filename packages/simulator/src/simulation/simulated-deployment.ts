@@ -7,7 +7,7 @@ import { SimulatedServer } from './simulated-server';
 
 const CLIENT_ADDRESS = '10.0.0.1';
 const MIB = 1024 * 1024;
-/** Small buffer pools, so that small bodies reach backpressure and startup forces no full GC. */
+/** Small buffer pools: they are cheap to allocate, and even small objects cause backpressure. */
 const SMALL_ARENAS = {
   bodyMemoryBytes: 16 * MIB,
   arenaBytes: 16 * MIB,
@@ -29,7 +29,7 @@ export function deploy(world: World, topology: Topology): SimulatedDeployment {
   };
 }
 
-/** Narrows a server of a {@link SimulatedDeployment}. */
+/** Downcasts `server`, asserting that it is simulated. */
 export function simulated(server: Server): SimulatedServer {
   assert(server instanceof SimulatedServer, 'not a simulated server');
   return server;

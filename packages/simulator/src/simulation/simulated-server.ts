@@ -19,7 +19,7 @@ export interface ServerSpec {
 const RESTART_DELAY_MS = 2_000;
 /** The shutdown timeout, the same as a real server's. */
 const STOP_TIMEOUT_MS = 60_000;
-/** The environment variables of a shell on the simulated machine, and the setting in each. */
+/** Maps environment variables to the server settings that supply their values. */
 const VARIABLES = {
   AZIMUTH_NAME: 'name',
   AZIMUTH_ZONE: 'zone',
@@ -181,7 +181,7 @@ export class SimulatedServer implements Server {
     }));
   }
 
-  /** Resolves after the exit, in a new event, so the caller does not run as the dead process. */
+  /** Resolves after the process exits, in a scheduler event that does not belong to it. */
   #exitOf(process: SimulatedProcess): Promise<void> {
     const { scheduler } = this.#world;
     return new Promise((resolve) => process.onExit(() => scheduler.at(scheduler.nowMs, resolve)));

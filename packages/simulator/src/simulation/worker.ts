@@ -62,7 +62,7 @@ export class Worker {
 
 /** The child side of a {@link Worker}: simulates each plan that it receives. */
 export function serveWorker(): void {
-  // Warm up the digests: compiling their WebAssembly takes real time, which a run must not see.
+  // Compile the hashes' WebAssembly up front: it takes real time, but simulations use virtual time.
   const warm = BodyDigests.open(['XXHASH64', 'XXHASH3', 'XXHASH128']);
   process.on('disconnect', () => process.exit(0));
   process.on('message', (plan: Plan) => {

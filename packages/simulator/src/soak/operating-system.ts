@@ -54,7 +54,7 @@ function readProc(pid: number, name: string): string {
   return unlessGone(() => readFileSync(`/proc/${pid}/${name}`, 'utf8'), '');
 }
 
-/** Runs `read`, or returns `fallback` if its target is gone. An exiting process gives EACCES. */
+/** Runs `read`, or returns `fallback` if the file or process is gone (or exiting: EACCES). */
 function unlessGone<Result>(read: () => Result, fallback: Result): Result {
   try {
     return read();

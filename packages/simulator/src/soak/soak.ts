@@ -25,7 +25,7 @@ import type { Sample } from './resource-trend';
 const SAMPLE_INTERVAL_MS = 5_000;
 /** How often the soak draws a new subset of actions, so that it covers all of them. */
 const PERIOD_MS = 10_000;
-/** Faults pause in every other window, so that processes live long enough to show a trend. */
+/** Faults are on and off for this long in turn, so processes live long enough to reveal leaks. */
 const FAULT_WINDOW_MS = 5 * 60_000;
 /** Matches the actions that take minutes, and so are not started near the end of a soak. */
 const LENGTHY_ACTIONS =
@@ -48,10 +48,7 @@ const WORKER_CRASH = actionOf({
   },
 });
 const FAULTS = { ...PROCESS_FAULTS, actions: [...PROCESS_FAULTS.actions, WORKER_CRASH] };
-/**
- * The soak's client workload. Sessions begin whether or not earlier ones have ended. At three times
- * this rate, two cores cannot also repair and verify an hour's data.
- */
+/** The client workload, light enough that a two-core machine also keeps up with repair. */
 const CLIENTS = { ...workload, meanGapMs: 1_500 };
 const PARTICIPANTS: readonly Participant[] = [CLIENTS, operator, FAULTS];
 

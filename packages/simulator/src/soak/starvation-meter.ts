@@ -1,10 +1,7 @@
 /** The shortest gap between two samples that counts as a stall of the sampling process. */
 const STALL_MS_MIN = 1_000;
 
-/**
- * Sums the time that a soak test's processes wait for a CPU on their shared machine. Availability
- * deadlines assume that neither servers nor clients ever wait for one. Pure.
- */
+/** Sums the time that a soak test's processes wait for a CPU on their shared machine. Pure. */
 export class StarvationMeter {
   #last: { readonly atMs: number; readonly delaysMs: ReadonlyMap<number, number> } | undefined;
   #totalMs = 0;

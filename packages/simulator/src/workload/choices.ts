@@ -7,7 +7,7 @@ import type { Client } from './client';
 import type { CopySource } from './writes';
 
 export const KIB = 1_024;
-/** Boundary body sizes: inline limit, encryption chunk, replica limit, blocks and stripes. */
+/** Body sizes at which the storage layout changes, such as from replicated to erasure-coded. */
 const BOUNDARIES_KIB = [8, 8, 8, 64, 128, 128, 256, 512, 768, 1_024];
 /** Byte offsets to try around a boundary size. Encryption adds a 16-byte tag to each chunk. */
 const BOUNDARY_OFFSETS = [-33, -32, -17, -16, -15, -1, 0, 0, 1];
@@ -36,7 +36,7 @@ function chooseSize(client: Client): number {
   return client.pick(BOUNDARIES_KIB) * KIB + client.pick(BOUNDARY_OFFSETS);
 }
 
-/** Chooses a new body, and in a bucket with Object Lock a lock. */
+/** Generates a random PUT. In an Object Lock bucket, it may set a retention or a legal hold. */
 export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(client)): Put {
   const content = `${client.model.nextSerial()}-${sizeBytes}`;
   if (!key.bucket.hasObjectLock || key.role === 'shared')
@@ -54,8 +54,8 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 export function chooseRetention(client: Client, { bucket }: KeyModel): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  // Replication merges the later date with the stricter mode (O-25), so in a mirrored bucket a long
-  // GOVERNANCE retention could become COMPLIANCE.
+  // If two regions disagree on a retention, replication keeps the later date and the stricter mode
+  // (O-25). So in a replicated bucket, a long GOVERNANCE retention could become COMPLIANCE.
   const canBeBypassed = mode === 'GOVERNANCE' && bucket.mirror === undefined;
   const longSeconds = canBeBypassed ? [300, 86_400] : [canWaitHours ? 600 : 15];
   const seconds = 2 + client.random.below(client.pick([10, ...longSeconds]));
@@ -78,7 +78,7 @@ export function chooseHotKey(client: Client, bucket: BucketModel): KeyModel {
   return hot[client.random.below(HOT_KEYS)] ?? newKey(client, bucket, 'hot');
 }
 
-/** Chooses any key that was used, even a purged one. */
+/** Chooses a key that was used before, possibly one with no versions left. */
 export function chooseOldKey(client: Client, bucket: BucketModel): KeyModel | undefined {
   return client.pickIfAny([...(client.chance(0.9) ? bucket.liveKeys : bucket.keys.values())]);
 }
@@ -94,7 +94,7 @@ export function chooseCondition(client: Client, key: KeyModel): string | null {
   return client.chance(0.3) ? null : (chooseVersion(client, key)?.etag ?? null);
 }
 
-/** Chooses a version in any bucket of the target's region. */
+/** Chooses a version to copy into the bucket `target`, from any bucket in the same region. */
 export function chooseSource(client: Client, target: BucketModel): CopySource | undefined {
   const bucket = client.pickIfAny(client.model.bucketsOf(target.home.region));
   const key = bucket && chooseOldKey(client, bucket);

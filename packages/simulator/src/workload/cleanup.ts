@@ -1,4 +1,4 @@
-/** Permanent deletion, which bounds the data and the model of a long run, and ends every run. */
+/** Deletes objects permanently: during a simulation to bound its size, and at its end. */
 import { groupBy, inBatches, seededRandom } from '@azimuth/common';
 import { elementsOf, textOf } from '@azimuth/s3-protocol';
 

@@ -19,7 +19,6 @@ import { WriteTrigger } from './write-trigger';
 
 export type Headers = Readonly<Record<string, string>>;
 
-/** An S3 request, and what counts as a response to it. */
 export interface Request {
   readonly method: S3Call['method'];
   readonly bucket: BucketModel;
@@ -29,7 +28,7 @@ export interface Request {
   readonly body?: Buffer;
   /** Who signs the request. Default: `writer`. */
   readonly principal?: Principal;
-  /** The error codes that the caller judges. Without a body, the status is the code. */
+  /** S3 error codes to return as a normal response. For HEAD, give the HTTP status, as in `404`. */
   readonly expected?: readonly string[];
   /** The key whose body the request reads. */
   readonly reads?: KeyModel;
@@ -37,7 +36,7 @@ export interface Request {
   readonly onAttempt?: () => (result: Response | Failure) => void;
 }
 
-/** A success, whose `code` is empty, or an expected error. */
+/** A response that is successful (`code` is empty) or has an error that the caller expected. */
 export interface Response extends S3ClientResponse, Period {
   readonly code: string;
 }
@@ -85,7 +84,7 @@ export class Client {
     return chance(this.random, probability);
   }
 
-  /** Sends a request, with retries if availability is guaranteed now. Returns null on failure. */
+  /** Sends a request. Retries unless injected faults excuse a failure. Returns null on failure. */
   async send(request: Request): Promise<Response | null> {
     const [fromMs, starvedMs] = [this.model.now(), this.#starvationFromNow()];
     const started = request.bucket.home.region.servers.filter(({ isStarted }) => isStarted);
@@ -102,8 +101,8 @@ export class Client {
   }
 
   /**
-   * Waits until the allowed outage is over, and then tries one gateway in each healthy zone.
-   * Earlier retries would prove nothing, and each adds an indeterminate operation to a history.
+   * Waits out the time for which requests may fail after a fault, then tries one gateway per
+   * healthy zone. Earlier retries could fail legitimately, so they would reveal no bug.
    */
   async #retry(
     request: Request,
@@ -146,7 +145,7 @@ export class Client {
     return () => totalMs() - beforeMs;
   }
 
-  /** False when the request may fail at this gateway even without a fault. */
+  /** True if the gateway must serve this request, provided that no fault is being injected. */
   #isOwed(request: Request, gateway: Server, fromMs: number): boolean {
     const { bucket } = request;
     if (readsLostData(request)) return false;
@@ -201,7 +200,7 @@ export class Client {
     const { code, status, fromMs } = response;
     if (code === '' && isFenced(request, fromMs))
       this.run.violate('safety', 'a passive region refuses writes', describe());
-    // A suspended bucket may be missing. HEAD errors have no body, so only their status is known.
+    // The simulation may have removed the bucket for a while. HEAD reports that as a bare 404.
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;
@@ -240,7 +239,7 @@ function readsLostData({ reads }: Request): boolean {
   return reads?.mayBeUnreadable === true;
 }
 
-/** True for a PUT, copy or DELETE of an object in a region that has been passive since a time. */
+/** True for an object write in a region that has been passive (read-only) ever since `fromMs`. */
 function isFenced(request: Request, fromMs: number): boolean {
   const { bucket, key, query } = request;
   const isObjectWrite = kindOf(request) === 'write' && key !== undefined && query === undefined;
@@ -253,8 +252,8 @@ function kindOf({ method }: Request): 'read' | 'write' {
 
 function callOf({ method, bucket, key, query = {}, headers, body }: Request): S3Call {
   const encodedQuery = encodeQuery(query);
-  // XML and Object Lock bodies need a checksum (O-14). Omit it elsewhere, so that the server must
-  // detect a truncated upload without it.
+  // Send Content-MD5 only where S3 requires it: for bucket-level requests and in Object Lock
+  // buckets (O-14). Other uploads then test that the server detects truncation without a checksum.
   const needsChecksum = body !== undefined && (bucket.hasObjectLock || key === undefined);
   return {
     method,

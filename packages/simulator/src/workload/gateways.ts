@@ -18,7 +18,7 @@ const SOCKETS_MAX = 1_024;
 
 /** The credentials and connection pools of all clients. */
 export class Gateways {
-  /** The servers that have been ready. Nothing is promised of one that is still joining. */
+  /** The servers known to have joined the cluster. Only they are required to be available. */
   readonly joined: Set<Server>;
   readonly #run: Run;
   readonly #keys = new Map<string, AccessKey>();

@@ -7,7 +7,7 @@ import type { Lock, Put, Retention } from '../model/key-specification';
 import { headerOf } from './client';
 import type { Headers, Response } from './client';
 
-/** User metadata that names the body, so that every read can be verified by itself. */
+/** User metadata from which a reader can regenerate the expected body, to verify it. */
 export const CONTENT_HEADER = 'x-amz-meta-content';
 const SSE = 'x-amz-server-side-encryption';
 const LOCK_MODE = 'x-amz-object-lock-mode';
@@ -37,7 +37,7 @@ export function conditionHeaders({ ifEtag }: Pick<Put, 'ifEtag'>): Headers {
   return ifEtag === null ? { 'if-none-match': '*' } : { 'if-match': `"${ifEtag}"` };
 }
 
-/** The SSE-C headers, with a key derived from the name. Poses as a TLS-terminating proxy. */
+/** SSE-C headers with a key derived from `name`, and `x-forwarded-proto`, as SSE-C needs HTTPS. */
 export function customerKeyHeaders(
   { name, encryption }: Pick<KeyModel, 'name' | 'encryption'>,
   prefix = SSE,

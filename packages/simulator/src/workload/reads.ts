@@ -17,7 +17,7 @@ export interface ReadOptions {
   readonly id?: string | undefined;
   /** The half-open byte range to read. */
   readonly range?: readonly [start: number, end: number] | undefined;
-  /** Reads the replica in this bucket. It may lag, so only its bytes are verified. */
+  /** A replication destination to read from. It may lag, so only the bytes are verified. */
   readonly from?: BucketModel | undefined;
 }
 
@@ -55,7 +55,7 @@ export async function readObject(
   return true;
 }
 
-/** True when a response has exactly the requested bytes of the body that it names. */
+/** True if a response has the requested bytes of the test data that its `CONTENT_HEADER` names. */
 export function isIntact(response: Response, { method, range }: ReadOptions = {}): boolean {
   const content = headerOf(response, CONTENT_HEADER);
   if (!isContent(content)) return false;

@@ -105,7 +105,7 @@ const SESSIONS: readonly Session[] = [
   },
 ];
 
-/** One action for each kind of client. */
+/** The simulator actions that run a client session, one for each entry of `SESSIONS`. */
 export const SESSION_ACTIONS: readonly Action[] = SESSIONS.map((session) => ({
   name: session.name,
   weight: session.weight,
@@ -113,7 +113,7 @@ export const SESSION_ACTIONS: readonly Action[] = SESSIONS.map((session) => ({
   run: (run, random) => runSession(run, random, session),
 }));
 
-/** Runs a session open-loop, so that a hung task does not keep the next from meeting the fault. */
+/** Starts a client's tasks at random times, without waiting for earlier ones, which may hang. */
 async function runSession(run: Run, random: Random, session: Session): Promise<void> {
   const client = new Client(run, random, session.behavior);
   const bucket = chooseBucket(client, session.buckets);

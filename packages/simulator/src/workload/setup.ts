@@ -16,7 +16,7 @@ import type { AccessKey } from './gateways';
 export const QUOTA_BYTES = 400_000;
 export const LIFECYCLE_BUCKETS: readonly BucketName[] = ['plain', 'versioned', 'locked'];
 const AGING_DAYS = 2;
-/** How long to let the setup reach all gateways and replicas, so that no rollback undoes it. */
+/** Pause after creating the users and buckets, so that they reach all gateways and replicas. */
 const SETTLE_MS = 2_000;
 
 const allow = (...Action: string[]): object => ({ Effect: 'Allow', Action, Resource: '*' });
@@ -35,7 +35,7 @@ const REPLICATION =
   `<Filter><Prefix></Prefix></Filter><DeleteMarkerReplication>${ENABLED}</DeleteMarkerReplication>` +
   '<Destination><Bucket>arn:aws:s3:::mirrored</Bucket></Destination></Rule>' +
   '</ReplicationConfiguration>';
-/** A rule with a past date acts in the next pass (L-5), so a run need not last for days. */
+/** A lifecycle rule with a past date is due at once (L-5), so a run need not last for days. */
 const PAST = '<Date>2020-01-01T00:00:00Z</Date>';
 const LIFECYCLE_ACTIONS = {
   expiring:
@@ -67,7 +67,7 @@ export function agingMs({ topology }: Run): number {
   return (AGING_DAYS * Number(topology.settings['lifecycleDaySeconds'] ?? 86_400) - 1) * 1_000;
 }
 
-/** Puts the lifecycle rules under new ids, which starts a pass. Returns false when that fails. */
+/** Puts the lifecycle rules under new ids, to trigger a lifecycle scan. False if the PUT fails. */
 export function putLifecycle(client: Client, bucket: BucketModel): Promise<boolean> {
   const rules = Object.entries(LIFECYCLE_ACTIONS).map(
     ([role, action]) =>
@@ -78,7 +78,7 @@ export function putLifecycle(client: Client, bucket: BucketModel): Promise<boole
   return configure(client, bucket, 'lifecycle', document);
 }
 
-/** Points the replication of a bucket at a server of the other region, with a new user. */
+/** Creates a user in region `to`, and makes the bucket replicate there with that user's key. */
 export async function setReplicationTarget(
   client: Client,
   { name, home }: BucketModel,
@@ -91,7 +91,7 @@ export async function setReplicationTarget(
   await asAdmin(client, home.region, (admin) => admin.call('SetReplicationTarget', target));
 }
 
-/** Uses the admin API of a region as its root. */
+/** Calls `use` with an admin API client that has the region's root credentials. */
 export async function asAdmin<Result>(
   client: Client,
   region: Region,

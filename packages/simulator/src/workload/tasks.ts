@@ -139,7 +139,7 @@ export const writeForLifecycle: Task = async (client, bucket) => {
   if (client.chance(0.2)) await putLifecycle(client, bucket);
 };
 
-/** Checks the quota against the objects in two consecutive listings, which must have coexisted. */
+/** Objects unchanged between two listings all existed at once, so they must fit in the quota. */
 export const checkQuota: Task = async (client, bucket) => {
   const before = new Map((await list(client, bucket))?.map(({ key, etag }) => [key, etag]));
   const stable = (await list(client, bucket))?.filter(({ key, etag }) => before.get(key) === etag);
@@ -148,7 +148,7 @@ export const checkQuota: Task = async (client, bucket) => {
     client.run.violate('safety', 'a quota is never exceeded', `${bucket.label}: ${usedBytes}`);
 };
 
-/** Sends an unauthorized request. The model omits it, so any effect breaks the key's history. */
+/** Sends an unauthorized request. If it changes the key, the consistency check will fail. */
 export const trespass: Task = async (client, bucket) => {
   const key = chooseOldKey(client, bucket);
   if (key === undefined) return;
@@ -170,7 +170,7 @@ export const trespass: Task = async (client, bucket) => {
   client.run.violate('safety', 'unauthorized requests are denied', detail);
 };
 
-/** Picks a hot key, or sometimes an old one, whose shards a backup or a repair may be using. */
+/** Picks a key to modify: a hot one or, to race with backups and repairs, any used before. */
 function chooseMutableKey(client: Client, bucket: BucketModel): KeyModel {
   const old = client.chance(0.4) ? chooseOldKey(client, bucket) : undefined;
   const isMutable = old?.takesMutations === true && ['once', 'hot', 'cooling'].includes(old.role);

@@ -27,10 +27,7 @@ const PROBED_KEYS = 12;
 const READS_IN_PARALLEL = 8;
 const MINUTE_MS = 60_000;
 
-/**
- * Writes each kind of body, and reads a sample of the keys. Returns the request that no gateway has
- * served, or null.
- */
+/** Writes objects of several sizes and reads some keys. Describes a failed request, if any. */
 export async function probe(run: Run, region: Region): Promise<Problem> {
   const client = probingClient(run);
   const { model } = client;
@@ -51,7 +48,7 @@ export async function probe(run: Run, region: Region): Promise<Problem> {
   return null;
 }
 
-/** Writes and reads each kind of body as a client that enforces the availability guarantee (P3). */
+/** Checks the region's availability (ARCHITECTURE.md, P3) with PUTs and GETs of several sizes. */
 export async function checkAvailability(run: Run, region: Region, random: Random): Promise<void> {
   const client = new Client(run, random);
   const plain = client.model.bucketsOf(region).find(({ name }) => name === 'plain');
@@ -64,7 +61,7 @@ async function probeWrites(client: Client, bucket: BucketModel): Promise<boolean
     const target = { bucket, key: `${PROBE_PREFIX}${sizeBytes}` };
     const [headers, body] = [{ [CONTENT_HEADER]: content }, bytesOf(content)];
     if (!(await client.send({ ...target, method: 'PUT', headers, body }))) return false;
-    // Allow NoSuchKey: a bucket rewind may delete the probe at once.
+    // Allow NoSuchKey: a concurrent point-in-time restore of the bucket may delete the new object.
     const read = await client.send({ ...target, method: 'GET', expected: ['NoSuchKey'] });
     if (read === null) return false;
     if (read.code === '' && !isIntact(read))
@@ -73,7 +70,7 @@ async function probeWrites(client: Client, bucket: BucketModel): Promise<boolean
   return true;
 }
 
-/** Checks that region `to` has every version that `from` acknowledged before a recovery point. */
+/** Checks that every version that `from` acknowledged before `wallMs` was replicated to `to`. */
 export async function checkRecoveryPoint(
   run: Run,
   from: Region,
@@ -97,7 +94,7 @@ export async function verify(run: Run): Promise<void> {
   const { model } = client;
   const { regions } = run.deployment;
   const buckets = regions.flatMap((region) => model.bucketsOf(region));
-  // After downtime or a clock step, lifecycle and locks wait an hour (docs/operations/clocks.md).
+  // Lifecycle and lock expiry can lag an hour after a clock jump (docs/operations/clocks.md).
   const timeoutMs = (run.canWaitHours ? 150 : 5) * MINUTE_MS;
   const ensure = async (
     [property, rule]: readonly [Property, string],
@@ -137,7 +134,7 @@ async function poll({ clock }: Run, limitMs: number, check: () => Promise<Proble
   }
 }
 
-/** Starts a lifecycle pass, and repairs replication if its target was removed or rolled back. */
+/** Triggers lifecycle, and repairs replication if the destination lost a server or recent data. */
 async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promise<void> {
   if (hasExpiringKeys(bucket)) await putLifecycle(client, bucket);
   if (bucket.mirror === undefined) return;
@@ -191,7 +188,7 @@ async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
     const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
     return key === undefined || isDeleteMarker ? [] : [{ key, id }];
   });
-  // The model does not check listings of keys that both regions write, so read each known version.
+  // Listings go unchecked for keys that both regions write, so also read all their known versions.
   for (const key of bucket.liveKeys)
     if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
   const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {
@@ -211,7 +208,7 @@ async function findUnexpired(client: Client, bucket: BucketModel): Promise<Probl
 async function useWholeQuota(client: Client, bucket: BucketModel): Promise<Problem> {
   if (bucket.name !== 'limited') return null;
   const [key, body] = [`${PROBE_PREFIX}quota`, bytesOf(`0-${QUOTA_BYTES}`)];
-  // Allow QuotaExceeded: deleted versions that are kept for a rewind count against the quota.
+  // Allow QuotaExceeded: deleted versions count against the quota while they are recoverable.
   const put = await client.send({ method: 'PUT', bucket, key, body, expected: ['QuotaExceeded'] });
   return put === null ? client.lastFailure : deleteAll(client, bucket);
 }

@@ -117,7 +117,7 @@ export function changeVersion(
   change: VersionChange,
 ): Promise<boolean> {
   const caller = change.kind === 'hold' ? {} : chooseCaller(client, key, change.bypass);
-  // `clerk` requests a governance bypass without permission, so its denial does not imply a lock.
+  // The test user `clerk` may not bypass governance, so it is denied even if there is no lock.
   const denial = caller.principal === 'clerk' ? 'rejected' : REFUSED;
   const errors: Errors = { AccessDenied: denial, NoSuchVersion: MISSING, NoSuchKey: MISSING };
   const versionId = change.id;
@@ -145,7 +145,7 @@ export function changeVersion(
   });
 }
 
-/** Picks a principal and headers. Bypassing needs header and permission, even for root (O-12). */
+/** Picks a caller who, only if `bypass`, both asks and is allowed to override GOVERNANCE (O-12). */
 function chooseCaller(
   client: Client,
   { bucket }: KeyModel,

@@ -21,7 +21,6 @@ export function createShardTlsServer(
       minVersion: 'TLSv1.3',
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     },
-    // Read the certificate once: it cannot change during a connection.
     (socket) => onPeer(socket, identityOfCertificate(socket.getPeerCertificate())),
   ).on('tlsClientError', (_error, socket) => socket.destroy());
 }

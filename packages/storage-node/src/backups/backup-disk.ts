@@ -33,7 +33,7 @@ export class BackupDisk {
     this.#measure = measure;
   }
 
-  /** Bytes used by backups. Counted lazily to keep startup fast: 0 until another method runs. */
+  /** Bytes used by backups. Counted lazily: 0 until the first change or call of `space`. */
   get usedBytes(): number {
     return this.#usedBytes ?? 0;
   }

@@ -59,7 +59,7 @@ export function backupCalls(
   };
 }
 
-/** Serves the backups on the disks of a stopped node to an operator, and nothing else. */
+/** Builds an RPC service with read-only access to the backups on a stopped node's disks. */
 export function backupRegistration(
   disks: ReadonlyMap<string, BackupDisk>,
   clock: Clock,

@@ -23,7 +23,7 @@ const RETAINED_SLABS = 4;
  */
 export class AlignedBuffers {
   readonly #sizeBytes: number;
-  /** Oldest first. Buffers come from the oldest slab that has one, so that later slabs drain. */
+  /** The slabs, oldest first. `take` prefers older ones, so newer ones go idle and are freed. */
   readonly #slabs = new Set<WeakRef<ArrayBuffer>>();
   readonly #retained: ArrayBuffer[] = [];
   readonly #idle = new WeakMap<ArrayBufferLike, Buffer[]>();

@@ -6,8 +6,8 @@ import type { Disk } from './disk';
 
 export const FENCED_MARKER_PATH = 'fenced';
 /**
- * Consecutive maintenance rounds with free space before a disk that ran out of it is reopened. Each
- * reopening makes the curator compare the disk's shards with its peers, so it must not flap.
+ * A disk that filled up becomes writable after this many maintenance rounds in a row with free
+ * space. It must not flap: each return triggers a comparison of its shards with other disks.
  */
 export const ROUNDS_BEFORE_REOPENING = 10;
 const EXHAUSTED = 'the process has run out of file descriptors or memory';
@@ -65,16 +65,16 @@ export class DiskHealth {
     if (this.#fencedReason === null) {
       this.#fencedReason = reason;
       this.#logger.error({ diskId, reason }, 'disk fenced');
-      // Writing the marker is best effort, because the disk itself has just failed.
+      // Persist the read-only state for the next startup, if the failed disk still allows it.
       this.#writeMarker(reason).catch(() => undefined);
     }
     return new StoreError('DISK_FENCED', { diskId, reason }, cause);
   }
 
   /**
-   * Makes the disk read-only until its store is opened again. The index lacked space, descriptors
-   * or memory: it may be behind the segments, and LevelDB may refuse all further writes. Returns
-   * the error for all waiting callers.
+   * Makes the disk read-only until it is reopened, after its shard index ran out of space, file
+   * descriptors or memory. The index may then lack shards that are on disk, and its LevelDB may
+   * refuse all further writes. Returns the error for all waiting callers.
    */
   suspend(cause: unknown): StoreError {
     const diskId = this.#diskId;
@@ -84,7 +84,7 @@ export class DiskHealth {
     return new StoreError('DISK_FULL', { diskId, reason }, cause);
   }
 
-  /** True once an exhausted disk has had free space for a while. Call per maintenance round. */
+  /** True once a disk that went read-only has had free space for several calls in a row. */
   isReopeningDue(hasSpace: boolean): boolean {
     const isWaiting = this.#isSuspended && this.#fencedReason === null;
     this.#roundsWithSpace = isWaiting && hasSpace ? this.#roundsWithSpace + 1 : 0;

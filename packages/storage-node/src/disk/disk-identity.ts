@@ -86,8 +86,8 @@ export async function readDiskIdentity(disk: Disk): Promise<DiskIdentity | null>
 }
 
 /**
- * False when the disk's path has no identity file, or another disk's. A corrupt one says nothing
- * about the mount, and must not keep the disk from being drained. Rejects on I/O errors.
+ * False if the disk's path has no identity file, or another disk's. True if that file is corrupt,
+ * so that the disk can still be drained. Rejects on I/O errors.
  */
 export function isMounted(disk: Disk, diskId: DiskId): Promise<boolean> {
   return readDiskIdentity(disk).then(

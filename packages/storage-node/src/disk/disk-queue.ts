@@ -1,6 +1,6 @@
 import { addTo, FairSemaphore } from '@azimuth/common';
 
-/** Concurrent operations per disk. With backups and LevelDB compaction: 16 I/O threads at most. */
+/** Maximum concurrent operations per disk, so that one disk cannot take all I/O threads. */
 export const DISK_OPERATIONS_MAX = 12;
 /** A disk counts as hung when one of its operations has run for this many one-second ticks. */
 export const HUNG_BEATS = 10;
@@ -11,7 +11,7 @@ export const HUNG_BEATS = 10;
  */
 export class DiskQueue {
   readonly #threads = new FairSemaphore({ permits: DISK_OPERATIONS_MAX });
-  /** The number of running operations, by the tick in which they began. Oldest first. */
+  /** The number of running operations, by the second in which they began. Oldest first. */
   readonly #running = new Map<number, number>();
   #beat = 0;
 

@@ -23,13 +23,14 @@ export interface DiskSpaceOptions {
  */
 const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
 /**
- * Fractions of `lowSpaceBytes`, the space that a full disk keeps free: the part that compaction
- * must not use, and the part that the shard index needs in order to reopen.
+ * A disk refuses new shards below `lowSpaceBytes` of free space. These are the fractions of that
+ * reserve that compaction must leave free, and that the shard index needs in order to reopen.
  */
 const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
 /**
- * Deletes are throttled when compaction has space for fewer than `ofSegment` segments. That
- * threshold is capped at `ofReserve` × `lowSpaceBytes`, so that new shards are refused first.
+ * Deletes write tombstones, so they are throttled when compaction has space for fewer than
+ * `ofSegment` segments. That threshold is capped at `ofReserve` × `lowSpaceBytes`, so that a
+ * filling disk refuses new shards before it throttles deletes.
  */
 const CRITICAL_SHARE = { ofSegment: 2, ofReserve: 5 / 8 };
 
@@ -82,7 +83,7 @@ export class DiskSpace {
     );
   }
 
-  /** Counts a write that needs no reservation. */
+  /** Subtracts a write from the free space estimate, without checking that it fits. */
   async charge(sizeBytes: number): Promise<void> {
     this.#reservedSinceMeasure += sizeBytes;
     if (this.#isStale()) await this.measure();

@@ -17,7 +17,7 @@ export class GroupSync {
   }
 
   async #startNext(): Promise<void> {
-    // The running sync may predate the caller's write, so ignore its result.
+    // The running sync may predate the caller's write, so wait for it and then start another.
     await this.#running?.catch(() => undefined);
     await Promise.resolve();
     this.#next = null;

@@ -17,10 +17,10 @@ import type { DiskIdentity } from './disk-identity';
 const LINKS_MAX = 8;
 const READ_WAIT_MS = 5_000;
 
-/** The disks that are not empty, by their paths as they were given. */
+/** What was found on a node's disks. All maps are keyed by the configured disk path. */
 export interface DiskSurvey {
   readonly found: ReadonlyMap<string, DiskIdentity>;
-  /** The error of each path that failed or hung. Its content is unknown. */
+  /** The error for each disk path that could not be read. Such a disk may still hold data. */
   readonly unread: ReadonlyMap<string, unknown>;
   /** For each disk path, formatted or not: the number of disk paths on the same file system. */
   readonly sharers: ReadonlyMap<string, number>;

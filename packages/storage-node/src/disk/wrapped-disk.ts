@@ -7,7 +7,7 @@ import type { DiskQueue } from './disk-queue';
 
 const ERROR_TEXTS = { EIO: 'i/o error', ENOSPC: 'no space left on device' };
 
-/** Intercepts a disk operation. `access` is null if it moves no data and works on a full disk. */
+/** Wraps a disk operation. `access` is null for those exempt from injected faults, like `close`. */
 type Around = <T>(access: DiskAccess | null, work: () => Promise<T>) => Promise<T>;
 
 /** A disk whose operations go through `queue`. */

@@ -22,8 +22,8 @@ export function segmentOf({ segment, segmentKind }: ShardLocation): SegmentName 
 /**
  * Shard index key formats (lengths in bytes):
  * - `b` blobId(16) shardIndex(1) → location
- * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list a placement group oldest first. For
- *   this, the first byte of the blob id is moved to its end.
+ * - `p` pgId(8) blobId(16) shardIndex(1) → empty value, to list a placement group oldest first. The
+ *   blob id is rotated left by one byte, so that it starts with its timestamp.
  * - `t` blobId(16) shardIndex(1) → sequence of the tombstone
  * - `f` blobId(16) shardIndex(1) → corruption finding
  * - `r` segment(8) blobId(16) shardIndex(1) → location of a single-shard segment to unlink
@@ -131,7 +131,7 @@ export function decodeLocation(id: ShardId, bytes: Buffer): ShardLocation | null
   };
 }
 
-/** Encodes a tombstone. Its CRC covers the key, as a misplaced one would kill a live record. */
+/** Encodes a tombstone. Its CRC covers the shard id, so it cannot delete the wrong shard. */
 export function encodeTombstone(id: ShardId, sequence: number): Buffer {
   const bytes = zeroed(TOMBSTONE_BYTES);
   bytes.writeUIntBE(sequence, 0, 6);
@@ -140,7 +140,7 @@ export function encodeTombstone(id: ShardId, sequence: number): Buffer {
   return bytes;
 }
 
-/** Decodes a tombstone's sequence. Returns null if it is corrupt or belongs to another shard. */
+/** Returns the deletion's sequence number; null if the bytes are corrupt or another shard's. */
 export function decodeTombstone(id: ShardId, bytes: Buffer): number | null {
   if (bytes.byteLength !== TOMBSTONE_BYTES) return null;
   const sequence = bytes.readUIntBE(0, 6);

@@ -12,12 +12,12 @@ export interface StoredTotals {
   readonly ownBytes: number;
 }
 
-/** Shard and byte counts of an index, for compaction and reports. No deletion relies on them. */
+/** Shard and byte counts of a disk's index, used only to plan compaction and for reports. */
 export class IndexTotals {
   /** The number of shards in each placement group, by `pgId`. */
   readonly shardCounts = new Map<number, number>();
   readonly groupBytes = new Map<number, number>();
-  /** Live record bytes per shared segment, and per directory (run) of single-shard segments. */
+  /** Live bytes by segment number. Single-shard segments are summed per directory (`runOf`). */
   readonly liveBytes = new Map<number, number>();
   shardCount = 0;
   /** The total size of all single-shard segments. */

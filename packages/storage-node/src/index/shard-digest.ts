@@ -4,13 +4,13 @@ import { blobIdBefore } from '@azimuth/records';
 
 import { createdMsOfGroupKey, groupKey } from './index-record';
 
-/** Selects the shards of one shard slot whose blobs were created in [fromMs, untilMs). */
+/** Selects shard `shardIndex` of a placement group's blobs created in [fromMs, untilMs). */
 export interface DigestQuery {
   readonly pgId: number;
   readonly shardIndex: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** After this many shards, the digest stops at the next change of blob creation time. */
+  /** Soft limit on the shards hashed. Blobs created in the same millisecond are never split up. */
   readonly limit: number;
 }
 
@@ -26,7 +26,7 @@ export function digestRange({ pgId, fromMs, untilMs }: DigestQuery): Record<'gte
   return { gte: keyAt(fromMs), lt: keyAt(untilMs) };
 }
 
-/** Computes a `ShardDigest` from the index keys that `read` returns, up to an empty batch. */
+/** Hashes the blob ids that `query` selects. `read` returns batches of index keys until empty. */
 export async function digestKeys(
   query: DigestQuery,
   read: () => Promise<readonly Buffer[]>,

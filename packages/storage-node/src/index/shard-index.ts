@@ -29,13 +29,13 @@ import type { DigestQuery, ShardDigest } from './shard-digest';
 
 export type IndexChange =
   | { readonly kind: 'put'; readonly location: ShardLocation }
-  /** Deletes the index entry `location`. A single-shard segment is also queued for unlinking. */
+  /** Removes a shard from the index. If it has a file to itself, queues that for unlinking. */
   | { readonly kind: 'delete'; readonly location: ShardLocation }
-  /** `remove` queues a dead single-shard segment for unlinking; `removed` confirms it durable. */
+  /** `remove` queues a dead shard's file for unlinking; `removed` says the unlink is durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
-  /** Deletes a corrupt entry. Its key in the index by placement group remains, but is harmless. */
+  /** Deletes a corrupt entry. It leaves a harmless stale key in the per-placement-group listing. */
   | { readonly kind: 'deleteEntry'; readonly id: ShardId }
-  /** The shard was deleted with this sequence, so its older records are dead. */
+  /** Records a deletion: the shard's records with a lower sequence number are dead. */
   | { readonly kind: 'putTombstone'; readonly id: ShardId; readonly sequence: number }
   | { readonly kind: 'deleteTombstone'; readonly id: ShardId }
   | { readonly kind: 'putFinding'; readonly id: ShardId; readonly value: Buffer }
@@ -63,13 +63,12 @@ const GROUP_PAGE_KEYS = 128;
 const RECENT_MAX = 1_024;
 
 /**
- * Maps shards to their disk locations, in LevelDB. The segments are the source of truth and the
- * index can be rebuilt from them. So writes are not synced, and a value with a wrong checksum
- * counts as corrupt. If LevelDB itself reports corruption, methods throw StoreError STATE_CORRUPT;
- * the index must then be rebuilt.
+ * Maps shards to their disk locations, in LevelDB. Writes are not synced, because the index can be
+ * rebuilt from the segment files. Each value has a checksum. If LevelDB itself reports corruption,
+ * methods throw StoreError STATE_CORRUPT; the index must then be rebuilt.
  *
  * X1 For every shard with a record on the disk, the index holds the newest record's location, or a
- *    tombstone. A record that the index does not know is not dead: the index lost it.
+ *    tombstone. So a record with neither is not garbage: its index entry was lost.
  * X2 No read blocks the event loop, which may also run the Raft log.
  */
 export class ShardIndex {
@@ -83,7 +82,7 @@ export class ShardIndex {
   #pending: IndexChange[] = [];
   #lastBatch: Promise<void> = Promise.resolve();
   #nextBatch: Promise<void> | null = null;
-  /** True after a failed write or sync. The next sync then flushes the memtable. */
+  /** True after a failed write or sync. The WAL is then suspect, so `sync` flushes the memtable. */
   #hasFailed = false;
 
   private constructor(backend: IndexBackend, database: KvDatabase, queue: DiskQueue) {
@@ -93,7 +92,7 @@ export class ShardIndex {
   }
 
   /**
-   * Opens the index. If the database does not open, replaces it by an empty one without a disk id.
+   * Opens the index. A corrupt database is replaced by an empty one, for recovery to rebuild.
    *
    * @throws StoreError UNAVAILABLE when another process has it open · DISK_FULL.
    */
@@ -153,10 +152,7 @@ export class ShardIndex {
     }
   }
 
-  /**
-   * Like `find`, but cached: a large shard is read in many pieces, and each lookup costs two thread
-   * switches (X2). An integrity check must use `find`.
-   */
+  /** Like `find`, but cached. Integrity checks must use `find`, which really reads the index. */
   findToRead(id: ShardId): ReturnType<ShardIndex['find']> {
     const name = shardName(id);
     const known = this.#recent.get(name);
@@ -177,7 +173,7 @@ export class ShardIndex {
     await this.#nextBatch;
   }
 
-  /** Writes the pending changes after the previous batch. Concurrent ones would block threads. */
+  /** Waits for the previous batch, then writes all pending changes as one batch. */
   async #startBatch(): Promise<void> {
     await this.#lastBatch;
     const changes = this.#pending;
@@ -236,7 +232,7 @@ export class ShardIndex {
     }
   }
 
-  /** Hashes the ids of a slot's shards. It reads only keys. */
+  /** Hashes the ids of the shards that match `query`, without reading their data. */
   async digest(query: DigestQuery): Promise<ShardDigest> {
     const keys = this.#database.keys(digestRange(query));
     try {
@@ -275,8 +271,8 @@ export class ShardIndex {
   }
 
   /**
-   * The greatest known sequence of a shard, from its entry or its tombstone; -1 if there is
-   * neither. A record with a greater sequence is missing from the index (X1).
+   * Returns the sequence number of a shard's newest indexed write or delete; -1 if there is none. A
+   * segment record with a greater number is missing from the index (X1).
    *
    * @throws StoreError SHARD_CORRUPT
    */
@@ -301,7 +297,7 @@ export class ShardIndex {
     );
   }
 
-  /** Makes all earlier changes durable. `isLast` also flushes, so that startup replays no log. */
+  /** Makes all changes durable. `isLast` also flushes the memtable, so startup replays no log. */
   async sync(isLast = false): Promise<void> {
     const isFlushed = this.#hasFailed || isLast;
     this.#hasFailed = false;

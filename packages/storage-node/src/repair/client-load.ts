@@ -6,11 +6,11 @@ export interface LoadReading {
   readonly readLatencyMs: number;
 }
 
-/** The share of its rate that repair always keeps, so that it finishes under any load. */
+/** Repair is never throttled below this fraction of its full rate, so that it always finishes. */
 export const FLOOR_SHARE = 0.1;
 /** The client load up to which repair runs at its full rate. */
 const IDLE: LoadReading = { inFlight: 8, readLatencyMs: 20 };
-/** The client load from which repair is throttled to `FLOOR_SHARE`. */
+/** At or above this client load, repair is throttled to its minimum rate. */
 const BUSY: LoadReading = { inFlight: 64, readLatencyMs: 200 };
 
 /** The fraction of its rate that repair may use: 1 when idle, down to `FLOOR_SHARE`. Pure. */

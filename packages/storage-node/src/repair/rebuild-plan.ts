@@ -6,7 +6,7 @@ export interface RebuildTerm extends ShardSumTerm {
   readonly zone: string;
 }
 
-/** One input of a rebuild: a single shard, or a zone's partial sum from the node `helper`. */
+/** One input of a rebuild: a shard, or a linear combination of one zone's shards from `helper`. */
 export type RebuildStream =
   | { readonly kind: 'shard'; readonly term: RebuildTerm }
   | {
@@ -17,9 +17,9 @@ export type RebuildStream =
     };
 
 /**
- * Plans one stream per remote zone, even if several of its shards are needed, because only
- * cross-zone traffic costs money. Omits terms with coefficient 0. `rotation` selects the helper
- * node, which spreads many rebuilds over the nodes. Pure.
+ * Plans the transfers for a shard rebuild, which is a weighted sum of source shards (`terms`). To
+ * save cross-zone traffic, one node per remote zone adds up that zone's terms and sends only the
+ * result. `rotation` selects that node, to spread the load. Pure.
  */
 export function planStreams(
   ownZone: string,
@@ -34,12 +34,12 @@ export function planStreams(
   });
 }
 
-/** Plans one stream per source shard, with no remote node computing partial sums. */
+/** Plans to read each source shard separately, and to do all decoding on this node. */
 export function directly(terms: readonly RebuildTerm[]): RebuildStream[] {
   return terms.map((term) => ({ kind: 'shard', term }));
 }
 
-/** Builds the terms of a partial sum request to `helper`. Its own shards get `node: null`. */
+/** Lists the shards and coefficients for `helper` to combine. Its own shards get `node: null`. */
 export function termsFor(helper: SumNode, terms: readonly RebuildTerm[]): readonly ShardSumTerm[] {
   return terms.map(({ coefficient, shardIndex, diskId, node }) => ({
     coefficient,

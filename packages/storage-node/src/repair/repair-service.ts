@@ -21,7 +21,7 @@ export interface RepairServiceOptions
   readonly siblings?: Siblings;
 }
 
-/** A storage node's repair work: partial sums for other nodes, and rebuilds onto its own disks. */
+/** Rebuilds shards onto this node's disks, and combines source shards for other nodes' rebuilds. */
 export class RepairService {
   readonly limiter: RateLimiter;
   readonly clientLoad: ClientLoad;

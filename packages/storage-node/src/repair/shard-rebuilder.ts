@@ -39,14 +39,14 @@ export interface ShardRebuilderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Mean rebuilt bytes between spot checks, which decode a page again without partial sums. */
+  /** Bytes rebuilt between spot checks, which recompute a page locally to verify peers' results. */
   readonly crossCheckEveryBytes: number;
 }
 
 const REBUILDS_AT_A_TIME = 4;
 const REBUILDS_WAITING_MAX = 64;
 
-/** A source shard could not be read directly. */
+/** A shard needed as input for a rebuild could not be read. */
 class SourceFailure extends Error {
   readonly failed: FailedSource;
 
@@ -61,16 +61,16 @@ interface Rebuild {
   readonly request: RebuildRequest;
   readonly terms: readonly RebuildTerm[];
   readonly windowBytes: number;
-  /** Offset of this rebuild's buffers in codec memory: the result, then one per input stream. */
+  /** Where this rebuild's buffers start in the erasure codec's memory: output, then inputs. */
   readonly base: number;
   readonly signal: AbortSignal;
   streams: readonly RebuildStream[];
 }
 
 /**
- * Rebuilds shards on the disks of this node. The node pulls the data itself, so that no bytes pass
- * through a third zone. It reads sources in its own zone one by one, and gets the sources of
- * another zone as one sum (`rebuild-plan.ts`).
+ * Rebuilds shards on the disks of this node, which fetches the source shards itself. It reads those
+ * in its own zone directly. In another zone, one node (the helper) sends a single linear
+ * combination (sum) of that zone's shards, to save traffic (`rebuild-plan.ts`).
  *
  * P1 Every page is verified where it is read and where it arrives.
  * P2 If a helper fails, the rebuild reads the shards of its sum one by one. A rebuild fails only if
@@ -94,7 +94,7 @@ export class ShardRebuilder {
    * Rebuilds a shard. Returns the sources that failed; if none did, the new shard is durable.
    *
    * @throws StoreError INVALID_ARGUMENT, OVERLOADED, CANCELLED, DISK_FULL, DISK_FENCED;
-   *   CHECKSUM_MISMATCH if a linear combination of source shards was wrong.
+   *   CHECKSUM_MISMATCH if decoding a page a second time, as a cross-check, gave other bytes.
    */
   async rebuild(
     store: SegmentStore,
@@ -167,7 +167,7 @@ export class ShardRebuilder {
     return codec.memory.subarray(base, base + lengthBytes);
   }
 
-  /** Reads a range of all inputs. If a helper node's partial sum fails, reads its shards (P2). */
+  /** Reads a range of all inputs. If a peer fails to combine shards for us, fetches each (P2). */
   async #readStreams(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<void> {
     const range = { blobId: rebuild.request.id.blobId, offsetBytes, lengthBytes };
     for (;;) {
@@ -224,8 +224,8 @@ export class ShardRebuilder {
   }
 
   /**
-   * Returns the offset of a page to verify by decoding it a second time, or null. Selects one page
-   * per `crossCheckEveryBytes`, to detect wrong partial sums from other nodes (P3).
+   * Picks one random page per `crossCheckEveryBytes` rebuilt, to decode again locally in case
+   * another node miscalculated its contribution (P3). Returns its offset, or null if none is due.
    */
   #chooseCrossCheck(shardSizeBytes: number): number | null {
     const { crossCheckEveryBytes, random } = this.#options;
@@ -235,7 +235,7 @@ export class ShardRebuilder {
     return random.below(Math.ceil(shardSizeBytes / PAGE_BYTES)) * PAGE_BYTES;
   }
 
-  /** Decodes the page at `offsetBytes` directly from the sources and compares it with `result`. */
+  /** Verifies a rebuilt page, `result`, by decoding it again locally from the source shards. */
   async #crossCheck(rebuild: Rebuild, offsetBytes: number, result: Uint8Array): Promise<void> {
     const { codec, reader, logger } = this.#options;
     const { request, terms, signal } = rebuild;
@@ -259,7 +259,7 @@ export class ShardRebuilder {
   }
 }
 
-/** Computes each source's coefficient. Throws unless k distinct other shards are given. */
+/** Adds each source shard's Reed-Solomon coefficient. Throws unless given k distinct sources. */
 function termsOf({ id, attributes, sources }: RebuildRequest): readonly RebuildTerm[] {
   const { profile } = attributes;
   const indexes = sources.map(({ shardIndex }) => shardIndex);

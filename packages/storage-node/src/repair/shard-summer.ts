@@ -17,10 +17,10 @@ export interface ShardSum {
 }
 
 /**
- * Computes a linear combination of shard ranges (terms) for another node's rebuild. Verifies the
- * page checksums of each term, and computes those of the result.
+ * Multiplies ranges of several shards by Reed-Solomon coefficients and adds them up, for another
+ * node that rebuilds a shard. Verifies the inputs' checksums, and computes those of the result.
  *
- * @throws StoreError INVALID_ARGUMENT, OVERLOADED (out of memory), or a term's read error
+ * @throws StoreError INVALID_ARGUMENT, OVERLOADED (out of memory), or a shard's read error
  */
 export async function sumShards(
   codec: Codec,

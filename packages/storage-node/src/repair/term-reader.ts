@@ -49,8 +49,8 @@ export class TermReader {
   }
 
   /**
-   * Fills `into` with a range of the shard of `term`. `into` must be as long as the range, and
-   * `zone` is the zone of the shard's node.
+   * Reads `range` of one shard into `into`, which must have the same length. `term` says which
+   * shard, and on which disk, node and zone it is.
    *
    * @throws StoreError SHARD_NOT_FOUND, SHARD_CORRUPT, DISK_UNKNOWN, OVERLOADED, UNAVAILABLE, …
    */

@@ -71,7 +71,7 @@ function encodeFinding(finding: Finding): Buffer {
   return Buffer.from(JSON.stringify({ pgId: finding.pgId, problem: finding.problem }));
 }
 
-/** Decodes a stored corruption report. An unreadable one counts, with the problem `unknown`. */
+/** Decodes a stored corruption report. An unreadable one yields the problem `unknown`. */
 function decodeFinding(value: Buffer): { readonly pgId: number; readonly problem: string } {
   try {
     return JSON.parse(value.toString('utf8')) as { pgId: number; problem: string };

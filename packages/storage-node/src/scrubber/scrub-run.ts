@@ -30,7 +30,7 @@ const BURST_MS = 1_000;
  * A scrub's progress and rate limit. Pure: callers pass the monotonic time. A scrub visits segments
  * by ascending number. New segments below the current position belong to the next scrub.
  *
- * T1 In any t ms the scrub reads at most (t + BURST_MS) · cap, plus one piece.
+ * T1 The scrub exceeds `capBytesPerSecond` by at most `BURST_MS` worth of bytes, plus one read.
  * T2 The rate is the remaining bytes divided by the remaining time. So a scrub that was delayed by
  *    a restart or a slow disk catches up, as far as T1 allows.
  */
@@ -62,7 +62,7 @@ export class ScrubRun {
     return this.#done.scrubbedBytes;
   }
 
-  /** The counters to checkpoint: finished segments only. See {@link ScrubPosition}. */
+  /** The scrub's progress to checkpoint. It excludes the segment that is being read. */
   get passed(): ScrubCounts {
     return { ...this.#done, scrubbedBytes: this.#done.scrubbedBytes - this.#currentBytes };
   }
@@ -93,7 +93,7 @@ export class ScrubRun {
     this.#paidUntilMs = Math.max(this.#paidUntilMs, nowMs - BURST_MS) + bytes / this.#bytesPerMs;
   }
 
-  /** The time to wait now to keep the rate. */
+  /** How long to pause now to stay within the scrub's read rate limit. */
   delayMs(nowMs: number): number {
     return Math.max(0, this.#paidUntilMs - nowMs);
   }

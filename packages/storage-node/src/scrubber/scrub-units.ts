@@ -14,7 +14,7 @@ interface ScrubAccess extends MaintenanceAccess {
   verified(bytes: number): Promise<void>;
 }
 
-/** Lists the units of a scrub: each shared segment, and each directory of single-shard ones. */
+/** Lists what to scrub: each multi-shard segment file, and each directory of single-shard files. */
 export function scrubUnits(
   segments: readonly Segment[],
   liveBytes: ReadonlyMap<number, number>,
@@ -27,8 +27,8 @@ export function scrubUnits(
 }
 
 /**
- * Scrubs one shared segment, or the completely written files in one directory of single-shard
- * segments. Removes that directory if it is empty.
+ * Scrubs entry `number` of the segment table: a file with many shards, or a directory with one file
+ * per shard. Skips files that are still being written, and removes an empty directory.
  */
 export async function scrubUnit(access: ScrubAccess, number: number): Promise<void> {
   const { table, runs } = access.context;

@@ -254,7 +254,6 @@ export class Scrubber {
     }
   }
 
-  /** Sleeps for `delayMs`, and rejects when the scrubber stops. */
   async #sleep(delayMs: number): Promise<void> {
     if (this.#stop.signal.aborted) throw this.#stop.signal.reason;
     if (delayMs > 0) await this.#options.clock.sleep(delayMs, this.#stop.signal);

@@ -42,9 +42,8 @@ export interface CompactionAccess {
 }
 
 /**
- * The compaction threshold at low disk fill. A sealed shared segment is rewritten when its live
- * fraction is below `liveRatio`, which rises linearly towards `FULL`. So dead bytes cannot fill a
- * disk, and a disk with free space copies no more than it frees.
+ * A segment is compacted when its fraction of live bytes is below a threshold. The threshold is
+ * `liveRatio` until the disk is `fill` full, and then rises linearly to the values in `FULL`.
  */
 const LOW_FILL = { fill: 0.8, liveRatio: 0.5 };
 const FULL = { fill: 0.95, liveRatio: 0.95 };
@@ -69,7 +68,7 @@ export function copyBytesOf(
  * Returns the best segment to compact, or null if none both needs it and fits the free space.
  *
  * @param segments ascending by number
- * @param canDropTombstones false while a corrupt segment or a file that cannot be removed pins them
+ * @param canDropTombstones false while a corrupt or undeletable file may still hold deleted shards
  */
 export function chooseSegment(
   segments: readonly Segment[],
@@ -86,7 +85,7 @@ export function chooseSegment(
     copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - LOW_FILL.fill) / (FULL.fill - LOW_FILL.fill)));
-  // On an almost full disk, deletes wait for compaction, so any gain is worth a copy.
+  // On an almost full disk, a segment with any dead bytes at all is worth compacting.
   const liveRatio = space.isCritical(segmentBytesMax)
     ? 1
     : LOW_FILL.liveRatio + pressure * (FULL.liveRatio - LOW_FILL.liveRatio);
@@ -98,7 +97,7 @@ export function chooseSegment(
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }
   if (worst !== null) return worst;
-  // A tombstone must outlive older records (C2), so to drop many, compact the oldest segment first.
+  // If tombstones pile up, compact the oldest segment: its records block dropping them (C2).
   const oldest = segments.find(({ kind }) => kind === 'shared');
   if (canDropTombstones && pressure > 0 && oldest !== undefined && oldest === sealed[0]) {
     const tombstoneBytes = sumOf(sealed.map((each) => each.tombstoneBytes));
@@ -113,20 +112,20 @@ export function chooseSegment(
 }
 
 /**
- * Copies the live records out of a shared segment and removes the segment. Copies keep their
- * sequence, so two copies after a crash count as one shard. Returns the freed bytes, or 0 if
+ * Copies the live records out of a shared segment and removes the segment. A copy keeps its
+ * sequence number, so recovery recognizes it as a duplicate. Returns the freed bytes, or 0 if
  * corruption prevents the removal.
  *
  * C1 A shard does not change while it is copied. The index entry changes only if it still points to
  *    the copied record.
  * C2 A tombstone is dropped only when no earlier segment holds an older record of any shard, and
  *    the removal of all files of deleted shards is durable. Otherwise a rebuild of the index would
- *    restore the deleted shard. A later segment cannot hold it, because dead records are not
+ *    restore the deleted shard. Later segments cannot hold that shard, because dead records are not
  *    copied.
  * C3 The segment is removed only after all copies and the changed index are durable. Otherwise an
  *    old index could return after a crash and point to removed records.
  * C4 A record is dead only if the index has a newer record or a tombstone of its shard. If the
- *    index knows nothing about the shard, the index lost the record: it is restored and copied.
+ *    index knows nothing about the shard, the record is indexed again and copied.
  */
 export async function compactSegment(access: CompactionAccess, segment: Segment): Promise<number> {
   const { table, directorySync, diskId } = access.context;
@@ -140,7 +139,7 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   );
   if (outcomes.includes('corrupt')) return 0;
   await directorySync.run();
-  // Copy tombstones only after all shards, or each failed attempt would duplicate them.
+  // Copy tombstones last: if a shard fails to copy, the retry would copy them a second time.
   const tombstones = content.entries.filter(({ kind }) => kind === 'tombstone');
   const hasLeftovers = !(await access.settle());
   const fates = await mapLimited(tombstones, COPIES_AT_A_TIME, (entry) =>
@@ -150,7 +149,7 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   const freedBytes = segment.sizeBytes;
   await table.remove(segment);
   table.settle(segment.number);
-  // Drop tombstones last, because they mark other records of this segment as dead.
+  // Keep the tombstones indexed until the segment is gone, or its deleted shards would look live.
   const dropped = tombstones.filter((_, at) => fates[at] === 'dead');
   await mapLimited(dropped, COPIES_AT_A_TIME, (entry) => forgetTombstone(access, entry));
   return freedBytes;

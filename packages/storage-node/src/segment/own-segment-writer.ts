@@ -50,7 +50,7 @@ export class OwnSegmentWriter {
   /** The write buffer being filled. It starts at a file offset aligned for direct I/O. */
   #buffer: Buffer | null = null;
   #fillBytes = 0;
-  /** The unwritten bytes while the writer holds no buffer. The next buffer begins with them. */
+  /** Bytes not yet written, kept here while `#buffer` is null. The next buffer starts with them. */
   #carry: Buffer | null;
   readonly #full: { readonly buffer: Buffer; readonly sizeBytes: number }[] = [];
   #writtenBytes = 0;
@@ -177,7 +177,6 @@ export class OwnSegmentWriter {
     return this.#full.length * WRITE_BYTES >= UNWRITTEN_BYTES_MAX;
   }
 
-  /** Copies metadata into the write buffer: the checksum table and the record's end. */
   #gather(bytes: Uint8Array): void {
     let from = 0;
     while (from < bytes.byteLength) {

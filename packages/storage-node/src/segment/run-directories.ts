@@ -13,7 +13,7 @@ interface Parts {
   readonly directorySync: GroupSync;
 }
 
-/** Manages the directories of single-shard segments: one per run of consecutive numbers. */
+/** Groups the segment files that hold a single shard into directories, by file number range. */
 export class RunDirectories {
   readonly #parts: Parts;
   #newest: { readonly run: number; readonly names: Promise<GroupSync> } | null = null;

@@ -94,7 +94,7 @@ export class SegmentLog {
    * Appends one record. Resolves when it is durable.
    *
    * @param body the shard bytes and their page checksums
-   * @param trailerOf called when the record gets its offset, so that sequences follow the offsets
+   * @param trailerOf called in file order, so that the sequence numbers it assigns are in order too
    * @throws StoreError DISK_FULL · DISK_FENCED.
    */
   append(
@@ -230,7 +230,7 @@ export class SegmentLog {
   }
 }
 
-/** Removes a segment without acknowledged records. Never rejects: recovery removes leftovers. */
+/** Deletes a segment that holds no acknowledged write. Never rejects: startup removes leftovers. */
 export async function discardSegment(
   { table }: SegmentContext,
   segment: SegmentName,
@@ -286,7 +286,7 @@ export async function writeOrFence(
   }
 }
 
-/** Calls fdatasync, without retry. A failure fences the disk (L4). */
+/** Calls fdatasync, without retry. After a failure, the disk accepts no more writes (L4). */
 export async function syncOrFence(context: SegmentContext, file: OpenFile): Promise<void> {
   const startedMs = context.clock.monotonicMs();
   try {

@@ -21,7 +21,6 @@ import {
 } from './segment-format';
 import type { RecordEntry, RecordHead, SegmentBinding, SegmentHeader } from './segment-format';
 
-/** An invalid record or header found while scanning a segment. */
 export interface SegmentCorruption {
   readonly segment: number;
   readonly offsetBytes: number;
@@ -31,7 +30,7 @@ export interface SegmentCorruption {
 }
 
 export interface SegmentContent {
-  /** The segment's disk, number and salt. Null if neither its header nor a record is readable. */
+  /** The segment's identity. Null if neither its header nor a record is readable. */
   readonly binding: SegmentBinding | null;
   readonly entries: readonly RecordEntry[];
   readonly corruptions: readonly SegmentCorruption[];
@@ -149,7 +148,7 @@ async function scanRecords(
   return { binding, entries, corruptions, torn: undecided, endBytes, isSealed: false };
 }
 
-/** Recovers a segment's salt from the first intact record, if the segment header is corrupt. */
+/** Recovers a corrupt segment header's salt, which validates records, from the first intact one. */
 async function bindingOfFirstRecord(
   file: Readable,
   name: SegmentOfDisk,

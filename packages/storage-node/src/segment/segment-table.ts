@@ -6,9 +6,9 @@ import type { SegmentKind } from './segment-format';
 
 export const SEGMENT_DIRECTORY = 'segments';
 /**
- * Segment numbers per run. Single-shard segments are too many for one directory, or for memory, so
- * those of a run share a directory and one table entry. A run is named by its last number, which no
- * segment uses.
+ * The length of a run: a range of consecutive segment numbers. The single-shard segments of a run
+ * share one subdirectory and one in-memory entry, as they are too many to track individually. A run
+ * is named by its last number, which no segment uses.
  */
 export const RUN_LENGTH = 1024;
 const FILE_PATTERN = /^(shared|own)-([0-9a-f]{12})\.segment$/;
@@ -19,13 +19,13 @@ export interface SegmentName {
   readonly kind: SegmentKind;
 }
 
-/** In-memory state of a multi-shard segment, or (`own`) of a directory of single-shard ones. */
+/** State of a segment file with many shards or, for kind `own`, a directory of one-shard files. */
 export interface Segment extends SegmentName {
   sizeBytes: number;
-  /** Bytes of tombstones. A tombstone stays until no segment holds an older record of any shard. */
+  /** Bytes of tombstones. Each is kept until it is older than every shard record on the disk. */
   tombstoneBytes: number;
   footerBytes: number;
-  /** Smallest sequence of the segment's shard records, dead or live; MAX_SAFE_INTEGER if none. */
+  /** Write sequence number of its oldest shard record, even a deleted one; or MAX_SAFE_INTEGER. */
   minSequence: number;
   /** An open segment accepts new records. A sealed segment never changes. */
   isSealed: boolean;
@@ -99,7 +99,7 @@ export class SegmentTable {
     this.#openFilesMax = openFilesMax;
   }
 
-  /** The size of the shared segments. */
+  /** The total size of the segment files that pack multiple shards. */
   get usedBytes(): number {
     return this.#usedBytes;
   }
@@ -108,7 +108,7 @@ export class SegmentTable {
     return this.#nextNumber;
   }
 
-  /** Allocates a new segment number. Recovery rescans that segment until `settle` is called. */
+  /** Allocates a segment number. After a crash before `settle`, recovery rereads that segment. */
   takeNumber(): number {
     const number = this.#nextNumber + Number(runOf(this.#nextNumber) === this.#nextNumber);
     this.#nextNumber = number + 1;
@@ -138,12 +138,12 @@ export class SegmentTable {
     return run < this.#nextNumber && !this.unsettled().some((number) => runOf(number) === run);
   }
 
-  /** Lists the shared segments, and the directories of single-shard segments, on the disk. */
+  /** Lists the segment files that hold many shards, and the directories of those that hold one. */
   async list(): Promise<SegmentName[]> {
     return parseNames(await this.#disk.list(SEGMENT_DIRECTORY), TOP_PATTERN);
   }
 
-  /** Lists the single-shard segments in the directory numbered `run`, ascending. */
+  /** Lists, ascending, the segment files in the directory `run-<run>`. Each holds one shard. */
   async listRun(run: number): Promise<SegmentName[]> {
     const names = await this.#disk.list(runPath(run)).catch(nullIfMissing);
     return parseNames(names ?? [], FILE_PATTERN).filter(
@@ -166,7 +166,7 @@ export class SegmentTable {
     return this.#segments.get(number) ?? null;
   }
 
-  /** Returns all shared segments and directories of single-shard ones, ascending by number. */
+  /** Returns all entries of the table, ascending by segment number. */
   all(): readonly Segment[] {
     // The sorted list is cached: it is needed every second, and has thousands of segments.
     this.#sorted ??= [...this.#segments.values()].sort((a, b) => a.number - b.number);
@@ -193,7 +193,7 @@ export class SegmentTable {
     }
   }
 
-  /** Like `withFile`, for a caller that reads in several steps. The caller must call `release`. */
+  /** Keeps a segment's file open until `release` is called. Null if the segment is gone. */
   acquire(name: SegmentName): { readonly file: Promise<OpenFile>; release(): void } | null {
     const { kind, number } = name;
     if (kind === 'shared' && !this.#segments.has(number)) return null;
@@ -220,7 +220,7 @@ export class SegmentTable {
     };
   }
 
-  /** Removes a segment. All its records must be superseded, or durably dead. */
+  /** Deletes a segment file. None of its records may still be needed, even after a crash. */
   async remove(name: SegmentName): Promise<void> {
     this.forget(name.number);
     try {

@@ -9,10 +9,9 @@ const DISK_SHARE_MAX = 3 / 4;
 const WAITING_OF_DISK_MAX = 16_384;
 
 /**
- * Accounts for the buffers of shard requests (docs/decisions/0042-backpressure.md). Half of the
- * memory can be reserved for a whole request, however slow its client is. The other half is held
- * only while bytes move, so its queue advances at the speed of the disks. Both methods give the
- * caller a function that releases the memory.
+ * Limits the buffer memory of shard requests (docs/decisions/0042-backpressure.md), in two equal
+ * pools. One is for buffers held during a whole request, however slow its client is. The other is
+ * for buffers held only while bytes move, so that slow clients cannot exhaust it.
  */
 export class BufferBudget {
   readonly #reserved: FairSemaphore;
@@ -30,13 +29,14 @@ export class BufferBudget {
     this.#timeout = { clock, timeoutMs: HUNG_BEATS * 1_000, limit: 'inFlightBytesMax' };
   }
 
-  /** Reserves memory for an unbounded time. Returns null when the sender's share is used up. */
+  /** Reserves memory that may be held indefinitely. Null if the sender has reached its limit. */
   tryReserve(sender: string | undefined, sizeBytes: number): (() => void) | null {
     return this.#reserved.tryAcquire(sender, sizeBytes);
   }
 
   /**
-   * Waits for short-lived memory, which must never be held while waiting for an S3 client.
+   * Waits for buffer memory. Never hold it while waiting for a client: a slow one would block
+   * others.
    *
    * @throws StoreError OVERLOADED when the disk hangs; CANCELLED
    */

@@ -38,8 +38,8 @@ export function newSessionSecret(generation: string, random: Random): SessionSec
 }
 
 /**
- * Issues and verifies a node's session keys (bulk mode `crc`). A session id states its role and
- * expiry, and its key is the id's HMAC. So each worker can verify what another has issued.
+ * Issues and verifies the keys that sign shard requests. A key is the HMAC of its session id, which
+ * holds the client's role and the expiry, so any of the node's processes can verify it.
  */
 export class BulkSessions {
   readonly #secret: SessionSecret;
@@ -48,14 +48,14 @@ export class BulkSessions {
   /** Cache of sessions that have signed a valid request. It saves one HMAC per request. */
   readonly #proven = new Map<string, Session>();
 
-  /** @param clock monotonic and shared by all workers, so no clock step expires sessions */
+  /** @param clock must read the same in all workers, since they check each other's expiry times */
   constructor(secret: SessionSecret, clock: Pick<Clock, 'monotonicMs'>, random: Random) {
     this.#secret = secret;
     this.#clock = clock;
     this.#random = random;
   }
 
-  /** Issues a key, which travels only over mutual TLS. The RPC server has checked the role. */
+  /** Issues a key for signing shard requests. Call only for a peer authorized over mutual TLS. */
   issue({ role }: PeerIdentity): BulkSessionKey {
     const issuedMs = Math.floor(this.#clock.monotonicMs());
     const expiresMs = issuedMs + SESSION_VALID_MS;
@@ -88,7 +88,7 @@ export class BulkSessions {
     return session.role;
   }
 
-  /** Derives a session from any id. A forged id is harmless, as its sender cannot know the key. */
+  /** Derives a session's signing key from its id and our secret, so a forged id is useless. */
   #sessionOf(sessionId: string): Session {
     const [role, expiresMs] = sessionId.split('.');
     const key = createHmac('sha256', this.#secret.key).update(sessionId).digest();

@@ -1,15 +1,15 @@
 import type { BodySink } from '../store/shard-store';
 
 /**
- * The state of a connection, and what follows it:
+ * The state of an HTTP connection. Each request passes through these, omitting some:
  *
- *     head      held, or response if there is no body
- *     held      body, or skip if the response comes first
- *     body      response, or skip if the sink failed
- *     skip      response, or head if the response was already sent
- *     response  head
+ * - `head`: reading the request line and headers.
+ * - `held`: paused until the handler asks for the body.
+ * - `body`: streaming the body to the handler's sink.
+ * - `skip`: discarding the body, because the handler responded first or its sink failed.
+ * - `response`: sending the response.
  *
- * After the last exchange, `ending` follows instead of `head`. `closed` may follow every state.
+ * After the last request, `ending` follows instead of `head`. `closed` may follow every state.
  */
 export type ConnectionState =
   | HeadState

@@ -2,9 +2,7 @@ import type { Socket } from 'node:net';
 
 import type { InPlaceReader, Network } from '@azimuth/common';
 
-/**
- * A connection. `isInPlace` tells whether its bytes arrive through the reader or as `data` events.
- */
+/** A socket that reads straight into our buffers if `isInPlace`, and else emits `data` events. */
 export interface OpenedSocket {
   readonly socket: Socket;
   readonly isInPlace: boolean;
@@ -17,7 +15,7 @@ export function readInPlace(
   reader: InPlaceReader,
 ): OpenedSocket {
   const socket = network.readInPlace(accepted, reader);
-  // `socket` took over the connection, so this only decrements the server's connection count.
+  // The file descriptor now belongs to `socket`, so this does not close the connection.
   if (socket !== accepted) accepted.destroy();
   return { socket, isInPlace: true };
 }

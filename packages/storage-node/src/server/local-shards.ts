@@ -31,7 +31,6 @@ const PROGRESS_TIMEOUT_MS = 5_000;
 /** Most read buffer bytes that slow zero-copy readers may pin per node. Further reads copy. */
 export const LENT_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Serves one request through `exchange`. @throws StoreError */
 type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
 
 /**
@@ -209,7 +208,7 @@ class LocalDownload extends LocalExchange {
     return true;
   }
 
-  /** Copies a piece to the caller. Skips the checksum table, as the data stayed in this process. */
+  /** Copies shard bytes to the caller's buffer. An in-process read needs no wire checksums. */
   override send([piece]: readonly Uint8Array[]): Promise<void> {
     if (piece !== undefined && !this.isCut) {
       this.bytes.set(piece, this.sentBytes);

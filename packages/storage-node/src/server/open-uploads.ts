@@ -9,7 +9,7 @@ import type { ShardUpload } from '../store/shard-store';
 import type { Exchange } from './request-connection';
 
 const POLL_MS = 10;
-/** How long a request to truncate an upload waits for data in flight on another connection. */
+/** How long a request to end a shard upload early waits for the bytes that it must keep. */
 const CUT_WAIT_MS = 5_000;
 
 interface DiskShard {
@@ -79,7 +79,7 @@ function keyOf({ diskId, id }: DiskShard): string {
   return `${diskId}/${shardName(id)}`;
 }
 
-/** Returns a shard's attributes once its blob is truncated, which must be at a stripe boundary. */
+/** Returns a shard's attributes for an upload that ends early, after a whole number of stripes. */
 function shorterShard(whole: ShardAttributes, blobSizeBytes: number): ShardAttributes {
   const layout = stripeLayout(blobSizeBytes, whole.profile, whole.blockBytes);
   const isPrefix = layout.fullStripes > 0 && layout.tailBlockBytes === 0;

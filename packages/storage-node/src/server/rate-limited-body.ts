@@ -3,18 +3,17 @@ import type { RateLimiter } from '@azimuth/common';
 
 import type { BodySink } from '../store/shard-store';
 
-/** The bytes for which a repair upload takes tokens at a time, so that uploads interleave. */
+/** A repair upload is charged to the rate limiter in pieces of this size, so uploads interleave. */
 export const REPAIR_PIECE_BYTES = 256 * 1024;
 
 /**
- * Receives a body piece by piece at a limited rate. If a whole shard were charged at once, the debt
- * could last minutes at the lowest rate, and all other repairs would be refused meanwhile. The
- * caller has already paid for the first piece.
+ * Receives a repaired shard, taking rate limiter tokens piece by piece. Taking them all at once
+ * could block other repairs for minutes. The caller has taken those for the first piece.
  */
 export class RateLimitedBody implements BodySink {
   readonly #sink: BodySink;
   readonly #limiter: RateLimiter;
-  /** Bytes received but not yet charged to the rate limiter. Negative while prepaid. */
+  /** Bytes received minus bytes charged to the rate limiter. The caller charged the first piece. */
   #owedBytes = -REPAIR_PIECE_BYTES;
 
   constructor(sink: BodySink, limiter: RateLimiter) {
@@ -33,7 +32,7 @@ export class RateLimitedBody implements BodySink {
     return this.#settle(backpressure);
   }
 
-  /** Waits for the sink, then charges the received bytes to the rate limiter. Never rejects. */
+  /** Awaits `backpressure`, then charges the received bytes to the rate limiter. Never rejects. */
   async #settle(backpressure: Promise<void> | undefined): Promise<void> {
     await backpressure;
     const bytes = this.#owedBytes;

@@ -22,10 +22,10 @@ import type { RequestHead } from './request-head';
  * `shard-connection.ts` of `cluster-client`. Bodies have a `content-length`, heads have at most 16
  * KiB, and there is no chunking or pipelining. Anything else closes the connection.
  *
- * C1 The kernel writes a body directly into its target memory (`BodySink.writeBuffer`). In mode
- *    `secure`, we copy the decrypted bytes there.
- * C2 While reading is paused, the kernel's buffer is the scratch buffer. So a late byte never lands
- *    in a sink's memory, which may already have a new owner.
+ * C1 The kernel writes a body directly into its target memory (`BodySink.writeBuffer`). With TLS,
+ *    we copy the decrypted bytes there.
+ * C2 While reading is paused, the socket points at the connection's own buffer. So a late byte
+ *    never lands in a body's target memory, which may already have been reused.
  * C3 The next request may arrive as soon as the last byte of a response was passed to the socket,
  *    even before the socket confirms the write.
  */
@@ -75,7 +75,7 @@ export interface Exchange extends Pick<
   ShardExchange,
   'isCut' | 'receive' | 'respond' | 'begin' | 'send' | 'destroy'
 > {
-  /** Lends the whole response body to an in-process caller. If false, the body must be sent. */
+  /** Lends the response body to an in-process caller. Returns false if it must be sent instead. */
   borrow?(bytes: Uint8Array, reader: Pick<ShardReader, 'lend'>): boolean;
   readonly head: Pick<RequestHead, 'contentLength'>;
 }
@@ -83,7 +83,7 @@ export interface Exchange extends Pick<
 export class RequestConnection {
   readonly #options: RequestConnectionOptions;
   readonly #socket: Socket;
-  /** Buffer for request heads, and for bytes that arrive while no sink can take them. */
+  /** Buffer for request heads, and for bytes that arrive before a handler is ready for them. */
   readonly #scratch = Buffer.allocUnsafeSlow(HEAD_BYTES_MAX);
   #state: ConnectionState = { kind: 'head', filledBytes: 0 };
   /** Received but not consumed bytes. While there are any, the socket does not read. */
@@ -118,7 +118,7 @@ export class RequestConnection {
     socket.on('end', destroy);
     socket.on('close', destroy);
     socket.resume();
-    // Defer parsing: it may close the connection, which the listener has not registered yet.
+    // Parse later: a bad request would close this connection before the listener has registered it.
     if (first.length > 0)
       queueMicrotask(() => this.#receive(this.#scratch.subarray(0, first.length)));
   }
@@ -147,10 +147,10 @@ export class RequestConnection {
     this.#options.onClosed();
   }
 
-  /** Closes the connection after `deadlineMs` has passed. The listener's sweep calls it. */
+  /** Closes the connection when it has timed out. */
   expire(nowMs: number): void {
     const state = this.#state;
-    // If we responded early and the client is still sending, close gracefully so it can read that.
+    // The client is still sending a body. Close gracefully, so it can read our early response.
     if (state.kind === 'skip' && state.hasResponded && state.isLast) this.#end(nowMs);
     else this.destroy();
   }
@@ -173,8 +173,8 @@ export class RequestConnection {
   }
 
   /**
-   * Begins the response. A body that nobody received is skipped if it is short, and ends the
-   * connection if it is long. Returns whether the connection closes after this response.
+   * Begins the response. Returns whether the connection closes after it. An unread request body is
+   * discarded if it is short; a long one makes the connection close.
    */
   beginResponse(): boolean {
     const state = this.#state;
@@ -398,8 +398,8 @@ export class RequestConnection {
       if (filledBytes === scratch.length) this.#refuseHead();
       return;
     }
-    // Save the bytes that follow the request head. If `pending` is a view of `scratch`, the
-    // `scratch.set` above may have moved them, so take them from `filled` instead.
+    // Keep the input that follows the HTTP headers. If the input was already in the scratch buffer,
+    // the copy above may have shifted it, so take it from its new position.
     const restAt = end + HEAD_END.length;
     this.#pending = this.#isInScratch(pending)
       ? after(filled, restAt)
@@ -414,7 +414,7 @@ export class RequestConnection {
     this.#beginExchange(head);
   }
 
-  /** Rejects an invalid head and closes the connection, as the request's end is unknown. */
+  /** Responds 400 to malformed HTTP headers, and closes the connection. */
   #refuseHead(): void {
     this.#skip(true, Number.MAX_SAFE_INTEGER);
     void this.send([responseHead(400, { 'x-azimuth-error': 'INVALID_ARGUMENT' }, true)], true);
@@ -445,7 +445,7 @@ export class ShardExchange {
     return this.#isResponseBegun;
   }
 
-  /** True when the connection is closed, so nobody can read the response. */
+  /** True once the connection is destroyed, so that no response can reach the client. */
   get isCut(): boolean {
     return this.#connection.isDestroyed;
   }
@@ -507,5 +507,5 @@ function after(bytes: Uint8Array, start: number): Uint8Array {
 }
 
 function noop(): void {
-  // When several buffers are written together, only the last needs a real callback.
+  // For socket writes whose completion nobody waits for.
 }

@@ -29,10 +29,7 @@ export interface ShardListenerOptions extends NetworkContext {
   readonly onExchange: (exchange: ShardExchange) => void;
 }
 
-/**
- * Limit for open connections; more are refused. Each has a buffer of 16 KiB. Each upload that a
- * gateway has admitted keeps one for each of its shards.
- */
+/** Connection limit. High, as each shard being uploaded needs a connection. Each costs 16 KiB. */
 const CONNECTIONS_MAX = 32_768;
 /** Backstop timeout for unauthenticated connections. Stall deadlines normally end them sooner. */
 const PRE_AUTH_TIMEOUT_MS = 3_600_000;
@@ -58,7 +55,7 @@ export class ShardListener {
     });
     this.#server = options.mode === 'secure' ? this.#secureServer() : this.#plainServer();
     this.#server.on('connection', (socket) => {
-      // Ignore errors of a socket that does not belong to a connection yet.
+      // An `error` event without a listener would crash the process.
       socket.on('error', () => socket.destroy());
       this.#accepted.add(socket);
       socket.once('close', () => this.#accepted.delete(socket));
@@ -72,7 +69,7 @@ export class ShardListener {
     return listener;
   }
 
-  /** Closes every connection. After that, nothing is written into the memory of a body. */
+  /** Closes every connection. After that, no socket writes into an upload's buffers. */
   close(): Promise<void> {
     this.#cancelSweep();
     return new Promise((resolve) => {

@@ -114,7 +114,7 @@ function parseList(diskId: string, query: URLSearchParams): ShardRequest {
   };
 }
 
-/** Parses a PUT's shard attributes. The shard size is derived, so a client cannot misstate it. */
+/** Parses a PUT's shard attributes, and computes the shard size from the blob's size and layout. */
 function parseAttributes(query: URLSearchParams): ShardAttributes {
   const profile = { k: count(query, 'k'), m: count(query, 'm') };
   const blobSizeBytes = count(query, 'size');

@@ -29,9 +29,9 @@ import { parseShardRequest } from './shard-request';
 import type { ShardRequest } from './shard-request';
 import { WriteThroughUpload } from './write-through-upload';
 
-/** Pseudo disk id under which partial sums, which read several disks, account their memory. */
+/** Pseudo disk id that is charged for the memory of repair reads that combine several disks. */
 const SUMS = 'sums';
-/** Allowance for encryption tags, which make a one-stripe shard slightly longer than a block. */
+/** Upper bound on the bytes that encryption's authentication tags add to an erasure code block. */
 const TAGS_BYTES_MAX = 1024;
 
 export interface ShardTraffic extends Outcome {
@@ -123,8 +123,9 @@ class ShardRequestHandler {
       const role = this.#authorize(exchange);
       exchange.trust();
       const { method, target, headers } = exchange.head;
-      // Reject callers whose map predates a metadata recovery. Storage nodes are exempt: they have
-      // no map, and read only for rebuild requests that passed this check.
+      // Reject callers whose cluster map predates a disaster recovery of the metadata. Storage
+      // nodes have no map, and are exempt: they read only for rebuild requests that passed this
+      // check.
       if (role !== PULLING_ROLE)
         requireRecoveryEpoch(Number(headers.get('x-azimuth-recovery') ?? 0), this.#options.seen);
       parsed = parseShardRequest(method, target);
@@ -250,7 +251,7 @@ class ShardRequestHandler {
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
     const acquire = (signal: AbortSignal) =>
       this.#buffers.acquire(diskId, UNWRITTEN_BYTES_MAX, signal);
-    // A one-block shard arrives at once, so a slow S3 client cannot make it hold memory for long.
+    // A one-block shard is sent only once complete, so a slow S3 client cannot tie up its buffer.
     const isOneBlock = shardSizeBytes <= attributes.blockBytes + TAGS_BYTES_MAX;
     const release =
       this.#buffers.tryReserve(sender, heldBytes) ??

@@ -8,13 +8,13 @@ import type { BodySink, ShardUpload } from '../store/shard-store';
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
 /** Bytes that an upload may read before it acquires write buffers, to see that data is coming. */
 const FIRST_PIECE_BYTES = 2 * 1024;
-/** Longest hold on write buffers, so a gateway that stalls mid-block cannot starve others. */
+/** How long an upload may keep its write buffers, so that a stalled one cannot starve others. */
 const HOLD_MS_MAX = 1_000;
 /** A shared abort reason. Without one, each abort builds an exception with a stack trace. */
 const CLOSED = new StoreError('CANCELLED');
 
 export interface WriteThroughOptions {
-  /** The upload to write to. It must have been begun in mode `flushable`. */
+  /** The upload to write to. Pass the mode `flushable` to `beginPut`, so that `flush` works. */
   readonly upload: ShardUpload;
   readonly attributes: ShardAttributes;
   /** Waits for the memory of the upload's write buffers; resolves with the function to release it. */

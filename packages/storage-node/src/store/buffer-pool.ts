@@ -1,10 +1,7 @@
 /** Sizes are rounded up to multiples of this, so that shards of similar sizes share buffers. */
 export const BUFFER_STEP_BYTES = 32 * 1024;
 
-/**
- * Reuses large buffers. The kernel must map and zero each new one, and V8 marks its whole heap
- * after every 64 MiB of them. It keeps the most recently used ones, up to `idleBytesMax`.
- */
+/** Reuses large buffers, because allocating them costs page faults and V8 garbage collections. */
 export class BufferPool {
   readonly #idleBytesMax: number;
   readonly #idle: Buffer[] = [];

@@ -4,10 +4,10 @@ import type { StoredTotals } from '../index/index-totals';
  * The state that recovery trusts without reading segments. It is stored in the shard index after a
  * sync, so a rolled-back index has a matching checkpoint.
  *
- * K1 The tail is every segment from `nextNumber` on, those in `unsettled`, and every shared segment
- *    that is not in `shared`. All records outside the tail are durably indexed.
- * K2 The totals are exact only after a clean shutdown. After a crash, they lack the changes since
- *    the checkpoint until the audit has recounted.
+ * K1 Recovery must reread the tail: the segments from `nextNumber` on, those in `unsettled`, and
+ *    multi-shard segments not listed in `shared`. All other records are durably indexed.
+ * K2 The shard and byte counts in `totals` are exact only after a clean shutdown. After a crash,
+ *    they lack the changes since the checkpoint until a background scan has recounted them.
  */
 export interface Checkpoint {
   readonly nextNumber: number;

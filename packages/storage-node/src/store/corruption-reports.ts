@@ -16,10 +16,10 @@ export interface CorruptionReportsOptions {
 }
 
 /**
- * Records corruption that readers find, and clears a finding when its shard is readable again.
+ * Records the corrupt shards that readers find, and clears each report once the shard is readable.
  *
- * D1 A finding always describes the record that the index points to. If a repair has replaced the
- *    record, or a delete has removed it, a finding about it would never be cleared.
+ * D1 Only the record that the index currently points to may be reported. Nothing would ever clear a
+ *    report about a record that was already replaced or deleted.
  *
  * The methods never throw, because the caller already has its own error to report.
  */
@@ -54,7 +54,7 @@ export class CorruptionReports {
     });
   }
 
-  /** Records a shard as corrupt. The caller must hold its lock, and have just looked it up. */
+  /** Records a shard as corrupt. Check under its lock that it still exists, and keep the lock. */
   async note(finding: Finding): Promise<void> {
     const { diskId, findings, logger } = this.#options;
     const { id, problem } = finding;

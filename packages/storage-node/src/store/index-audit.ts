@@ -23,16 +23,16 @@ export interface IndexAuditOptions {
   readonly index: ShardIndex;
   readonly table: SegmentTable;
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
-  /** True after a clean shutdown, when totals that differ from the entries mean corruption. */
+  /** True after a clean shutdown. Wrong stored shard or byte counts then mean index corruption. */
   readonly isExact: boolean;
-  /** Reads a shard whose record seems to be missing, so that it is reported for repair. */
+  /** Reads an indexed shard that seems missing on disk. A failed read reports it for repair. */
   check(location: ShardLocation): Promise<unknown>;
 }
 
 /**
  * Reads the entire shard index once after startup, in steps, while the disk serves. It detects
- * index corruption and entries without a record (V3, V5), and corrects the totals (K2). Create it
- * while no index change is in progress.
+ * index corruption and entries whose shard is missing on disk (V3, V5), and corrects the stored
+ * shard and byte counts (K2). Create it while no index change is in progress.
  */
 export class IndexAudit {
   readonly #options: IndexAuditOptions;

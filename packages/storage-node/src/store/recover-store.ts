@@ -28,7 +28,7 @@ const SKIPPED_NUMBERS = 4 * RUN_LENGTH;
 export interface RecoveryOptions {
   readonly context: SegmentContext;
   readonly index: ShardIndex;
-  /** True for a fenced disk: recovery then seals, truncates and removes nothing. */
+  /** True if the disk is fenced against writes. Recovery then modifies no segment file. */
   readonly isReadOnly: boolean;
   /** True rebuilds the index from all segments. */
   readonly isIndexCorrupt: boolean;
@@ -39,30 +39,28 @@ export interface RecoveryResult {
   readonly maxSequence: number;
   /** Shards that were acknowledged, or may have been, but are corrupt or missing. */
   readonly findings: readonly Finding[];
-  /** Segments without a footer, by number. Each startup rescans them until the index is verified. */
+  /** Segments found without a footer, by number. The index may point to records that they lost. */
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
-  /** True when the index totals are exact, as after a clean shutdown (K2). */
+  /** True if the index's shard and byte counts are exact, as after a clean shutdown (K2). */
   readonly isExact: boolean;
 }
 
 /**
- * Opens a store after any kind of stop. No marker file can prove that the disk kept all unsynced
- * data: a disk can lose power while the machine keeps running, and a volume can be restored to an
- * older state.
+ * Opens a store, always checking for lost writes. A clean-shutdown marker could not rule them out:
+ * a disk can lose power while the machine keeps running, and a volume can be rolled back.
  *
  * V1 The segments are the source of truth. Every startup compares the index with the segments after
  *    its checkpoint. It adds missing entries, and removes entries that a tombstone or a newer
  *    record has superseded.
- * V2 Startup reads no other segment and no other entry. The audit and the scrub do so later. This
- *    is safe because every index entry was correct at some time, and segment numbers are never
- *    reused.
+ * V2 Startup reads no other segment and no other entry. Background checks do so later. This is safe
+ *    because every index entry was correct at some time, and segment numbers are never reused.
  * V3 An index that is corrupt, or belongs to another disk, is rebuilt.
  * V4 The records of an unsealed segment are synced before they are served. A later PUT of the same
  *    bytes is acknowledged because the shard exists, so the shard must be durable by then. An
  *    intact footer proves that the records are durable, because it is written after their sync.
- * V5 If the record of an index entry is missing, the entry stays and becomes a finding. It is never
- *    silently dropped. Before a segment is removed, the index without its entries is durable, so
- *    that no old index can point to it.
+ * V5 If the record of an index entry is missing, the entry stays and is reported as damage. It is
+ *    never silently dropped. Before a segment is removed, the index without its entries is durable,
+ *    so that no old index can point to it.
  * V6 A file is removed only if all its records are known to be dead, or belong to a write that was
  *    never acknowledged.
  *
@@ -76,9 +74,9 @@ class Recovery {
   readonly #options: RecoveryOptions;
   readonly #findings = new Map<string, Finding>();
   readonly #doubtful = new Map<number, DoubtfulSegment>();
-  /** Segments without an intact footer. These are few, because all others were sealed. */
+  /** Segments without an intact footer, each with the content that scanning it found. */
   readonly #unsealed: (readonly [DoubtfulSegment, SegmentContent])[] = [];
-  /** The intact single-shard segments written since the checkpoint, each with its record. */
+  /** Intact single-shard segments newer than the index's checkpoint, each with its record. */
   readonly #own: (readonly [SegmentName, RecordEntry])[] = [];
   #maxSequence = 0;
 
@@ -117,7 +115,7 @@ class Recovery {
     };
   }
 
-  /** Loads the checkpoint, and returns the segments that it does not cover, ascending (K1). */
+  /** Loads the index checkpoint, and returns the segments to replay on top of it, in order (K1). */
   async #listTail(checkpoint: Checkpoint): Promise<SegmentName[]> {
     const { index, context } = this.#options;
     const { table } = context;
@@ -185,7 +183,7 @@ class Recovery {
     await index.reset();
     await index.apply(findings);
     await this.#merge(names, new Set());
-    // Keep old index entries of shards that the rebuild missed, so reads report SHARD_CORRUPT (V5).
+    // Keep the entries of shards no longer found on disk, so that reads report SHARD_CORRUPT (V5).
     for (const location of acknowledged) {
       if ((await index.newestSequence(location.id)) >= location.sequence) continue;
       const hasFile = numbers.has(location.segment);
@@ -195,12 +193,15 @@ class Recovery {
       await index.apply([{ kind: 'put', location }]);
     }
     await index.writeMeta('state', { diskId: context.diskId });
-    // Sync now, so that the old index cannot return after a crash. New segments may get numbers
-    // that the old index uses for other segments.
+    // Sync the rebuilt index now, or a crash could bring back the one that it replaces. That one's
+    // entries could point into the wrong files, as new segments may reuse its segment numbers.
     await index.sync();
   }
 
-  /** Entries to keep across an index rebuild: those that point to a missing or unsealed segment. */
+  /**
+   * Returns the index entries that point to a missing or unsealed segment file. Rebuilding the
+   * index from the files could silently drop those shards, which must be reported as corrupt.
+   */
   async #acknowledged(names: readonly SegmentName[], isOurs: boolean): Promise<ShardLocation[]> {
     const { index } = this.#options;
     const isUnsealed = new Map<number, boolean>();
@@ -294,8 +295,8 @@ class Recovery {
   }
 
   /**
-   * Queues superseded single-shard segments for removal (V6). Runs last, when the records that
-   * replace them are durable. Compaction takes care of shared segments.
+   * Queues each single-shard segment file for removal if its shard has a newer record (V6). Must
+   * run last in recovery, when those newer records are durable.
    */
   async #queueDeadSegments(): Promise<void> {
     const { index, context } = this.#options;

@@ -35,7 +35,7 @@ export class SegmentShardReader implements ShardReader {
   /** End of the last page in the range. The whole page must be read to verify it. */
   readonly #pagesEndBytes: number;
   #buffer: Buffer | null;
-  /** The only piece of a small shard, which was read together with its header and table. */
+  /** A small shard's data, prefetched in the same disk read as its header and checksums. */
   #readAhead: Buffer | null = null;
   #positionBytes: number;
   #isClosed = false;
@@ -79,7 +79,7 @@ export class SegmentShardReader implements ShardReader {
     return reader;
   }
 
-  /** Fills `table` and returns the record header. A small shard is read in the same call. */
+  /** Loads the page checksums and returns the record header. Also prefetches a small shard. */
   async #readHeaderAndTable(): Promise<Buffer> {
     const source = this.#source;
     const { offsetBytes, attributes } = source.location;

@@ -213,7 +213,7 @@ export class SegmentStore implements ScrubSource {
   /**
    * Opens a reader for a range of a shard. A range past the shard's end is truncated.
    *
-   * @throws StoreError SHARD_NOT_FOUND · SHARD_CORRUPT · INVALID_ARGUMENT (offset in a page).
+   * @throws StoreError SHARD_NOT_FOUND, SHARD_CORRUPT; INVALID_ARGUMENT, as for an unaligned offset
    */
   async openRead(id: ShardId, range: ShardRange): Promise<ShardReader> {
     // Compaction may move the shard between the lookup and the open. Then look it up again.
@@ -274,7 +274,7 @@ export class SegmentStore implements ScrubSource {
       const isFull = shards.length >= Math.min(limit, LIST_LIMIT_MAX);
       if (isFull && shards.at(-1)?.blobId !== id.blobId) return { shards, isTruncated: true };
       if (location === 'corrupt') void this.#corruption.reportIndexEntry(id);
-      // Skip an outdated group key: its shard was deleted, or now belongs to another group.
+      // Skip a stale index entry: its shard was deleted, or is now in another placement group.
       if (location === 'corrupt' || location?.attributes.pgId !== pgId) continue;
       const { profile, blobSizeBytes, blockBytes, shardSizeBytes } = location.attributes;
       shards.push({ ...id, profile, blobSizeBytes, blockBytes, shardSizeBytes });
@@ -321,7 +321,7 @@ export class SegmentStore implements ScrubSource {
     };
   }
 
-  /** Measures the free space, and does one round of checkpoint, compaction and audit. */
+  /** Measures free space, and runs a round of checkpointing, compaction and index checks. */
   maintain(): Promise<void> {
     const round = this.#maintenanceRound.then(async () => {
       if (this.#isClosed || this.#isIndexCorrupt) return;
@@ -333,7 +333,7 @@ export class SegmentStore implements ScrubSource {
         return;
       }
       await this.#maintenance?.round().catch((error: unknown) => {
-        // LevelDB keeps failing after such an error, so make the disk read-only until it reopens.
+        // Once LevelDB has run out of a resource, it fails until reopened. Stop writes till then.
         if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#requestIndexRebuild(error) : error;
@@ -483,14 +483,14 @@ export class SegmentStore implements ScrubSource {
     return this.#sequence;
   }
 
-  /** Frees the space of a dead record at once, if it has its own segment. */
+  /** Deletes an obsolete shard's segment file at once, if that file holds no other shards. */
   async #discardRecord(location: ShardLocation | null): Promise<void> {
     if (location?.segmentKind !== 'own') return;
     // If this fails, maintenance retries: the index tracks the file until its removal is durable.
     await this.#table.remove(segmentOf(location)).catch(() => undefined);
   }
 
-  /** True if the shard is stored and intact (S3). Throws SHARD_EXISTS if its attributes differ. */
+  /** True if the shard is intact (invariant S3). Throws SHARD_EXISTS if its attributes differ. */
   async #isIntact(present: ShardLocation | null, attributes: ShardAttributes): Promise<boolean> {
     if (present === null || this.#findings.has(present.id)) return false;
     if (!(await this.#readsIntact(present))) return false;
@@ -551,7 +551,7 @@ export class SegmentStore implements ScrubSource {
     }
   }
 
-  /** Checks the trailer. Readers do not need it, but a rebuild of the index does. */
+  /** Checks the trailer that ends a shard's on-disk record. Only an index rebuild needs it. */
   async #trailerProblem(location: ShardLocation): Promise<string | null> {
     const isIntact = await this.#table.withFile(segmentOf(location), (file) =>
       hasIntactTrailer(file, location),
@@ -559,7 +559,7 @@ export class SegmentStore implements ScrubSource {
     return isIntact === false ? 'record trailer' : null;
   }
 
-  /** Adds a lost entry to the index. The caller must hold the shard's lock. */
+  /** Re-indexes a shard that is on disk but missing from the index. Call with the shard's lock. */
   async #restore(location: ShardLocation): Promise<void> {
     const { diskId } = this;
     const { id } = location;
@@ -597,7 +597,7 @@ export class SegmentStore implements ScrubSource {
     };
   }
 
-  /** Updates the index. An I/O error fences the disk, because its index is on the same disk. */
+  /** Updates the index, which is on the data disk. So an I/O error stops all writes there. */
   async #applyOrFence(changes: readonly IndexChange[]): Promise<void> {
     try {
       await this.#index.apply(changes);

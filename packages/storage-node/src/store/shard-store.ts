@@ -8,7 +8,7 @@ export interface BodySink {
    * Accepts the first `count` bytes of the last `writeBuffer()`. If it returns a promise, the
    * sender must await it. The promise never rejects.
    *
-   * @throws StoreError DISK_FULL · DISK_FENCED. A connection then skips the rest of the body.
+   * @throws StoreError DISK_FULL · DISK_FENCED
    */
   fill(count: number): Promise<void> | undefined;
 }
@@ -20,8 +20,8 @@ export interface BodySink {
 export interface ShardUpload extends BodySink {
   readonly receivedBytes: number;
   /**
-   * Writes and frees the buffers of a `flushable` upload, which invalidates the last
-   * `writeBuffer()`. Never rejects: the next `fill` or `finish` reports a failure.
+   * Writes out and frees all buffers, including the last `writeBuffer()`, if `beginPut` was given
+   * the mode `flushable`. Never rejects: the next `fill` or `finish` reports a failure.
    */
   flush(): Promise<void>;
   /**
@@ -46,7 +46,7 @@ export interface ShardReader {
   readonly attributes: ShardAttributes;
   /** Total number of bytes that `next` returns. */
   readonly lengthBytes: number;
-  /** Checksums of the returned pages. The last page may be short. Empty if unchecked. */
+  /** One checksum per page that is read. Empty if the caller asked to skip checksums. */
   readonly table: Buffer;
   /**
    * Returns the next verified bytes, or null at the end. They are valid until the next call or
@@ -55,7 +55,7 @@ export interface ShardReader {
    * @throws StoreError SHARD_CORRUPT.
    */
   next(): Promise<Uint8Array | null>;
-  /** Like `close`, but the last result of `next` stays valid until the returned function runs. */
+  /** Closes the reader, but keeps its last buffer valid until the returned function is called. */
   lend(): () => void;
   close(): void;
 }
@@ -67,6 +67,5 @@ export interface ShardStoreStatistics {
   readonly capacityBytes: number;
   readonly usedBytes: number;
   readonly shardCount: number;
-  /** Shards that are known to be corrupt and not repaired yet. */
   readonly corruptShards: number;
 }

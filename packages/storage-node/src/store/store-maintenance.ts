@@ -14,10 +14,10 @@ import { IndexAudit } from './index-audit';
 import type { RecoveryResult } from './recover-store';
 
 export interface MaintenanceLimits {
-  /** A checkpoint is due after this many records (or `tailSegments`), which bounds recovery. */
+  /** A checkpoint is due after this many new records, which bounds the replay after a crash. */
   readonly tailRecords: number;
   readonly tailSegments: number;
-  /** Index keys audited synchronously at startup. That covers a small disk entirely. */
+  /** How many shard index keys are verified during startup. The rest follow in the background. */
   readonly startAuditKeys: number;
 }
 
@@ -29,13 +29,13 @@ export const MAINTENANCE_LIMITS: MaintenanceLimits = {
 /** Index keys audited in each maintenance round after startup. */
 const AUDIT_KEYS = 10_000;
 const PAUSED_ROUNDS_MAX = 16;
-/** Maintenance rounds (about an hour) until compaction retries a corrupt segment. */
+/** Maintenance rounds (about one per second) until compaction retries a corrupt segment. */
 export const CORRUPTION_RETRY_ROUNDS = 3_600;
 /** The space that a delete takes: its tombstone, a footer entry, and the changes of the index. */
 const DELETE_BYTES = 512;
 /**
- * On an almost full disk, the space that deletes may consume before they must wait for compaction,
- * as a fraction of the segment size.
+ * On an almost full disk, the space that tombstones and index updates may take before further
+ * deletes must wait for compaction, as a fraction of the segment size.
  */
 const DELETE_BURST_SHARE = 1 / 32;
 
@@ -54,26 +54,26 @@ export interface MaintenanceAccess extends Omit<CompactionAccess, 'index' | 'set
 }
 
 /**
- * A store's background work: the index audit after startup, checkpoints and compaction. Call one
- * method at a time. They throw StoreError STATE_CORRUPT when the index must be rebuilt.
+ * A shard store's background work: verifying its index after startup, checkpoints and compaction.
+ * Call one method at a time. They throw StoreError STATE_CORRUPT when the index must be rebuilt.
  */
 export class StoreMaintenance {
   readonly #access: MaintenanceAccess;
   readonly #recovery: RecoveryResult;
   #audit: IndexAudit | null;
-  /** The counts of records and segment numbers at the last checkpoint. */
+  /** The record count and the next segment number at the last checkpoint. */
   #saved = { records: 0, nextNumber: 0 };
   /** Fingerprint of compaction's inputs when it last found no work. It rests until they change. */
   #idleAt = '';
-  /** Bytes that deletes have used on an almost full disk since compaction last caught up. */
+  /** Bytes of tombstones written to an almost full disk since compaction last ran out of work. */
   #burstBytes = 0;
   /** True when the file of a deleted shard could not be removed. */
   #hasLeftovers = false;
   #rounds = 0;
   #pausedUntilRound = 0;
   /**
-   * The live bytes of each segment whose compaction hit corruption. It is skipped until repair or a
-   * delete changes them, or for `CORRUPTION_RETRY_ROUNDS`, so that it cannot starve the others.
+   * Maps each segment whose compaction hit corruption to its live byte count. Compaction skips the
+   * segment until that count changes, or for `CORRUPTION_RETRY_ROUNDS`.
    */
   readonly #corrupt = new Map<number, number | undefined>();
 
@@ -110,8 +110,8 @@ export class StoreMaintenance {
   }
 
   /**
-   * Limits deletes from shared segments on a nearly full disk, so that their tombstones do not use
-   * up the space that compaction needs. Safe to call concurrently with the other methods.
+   * Limits deletes on a nearly full disk, so that the tombstones they write do not use up the space
+   * that compaction needs. Safe to call concurrently with the other methods.
    *
    * @throws StoreError DISK_FULL until compaction has caught up
    */
@@ -149,7 +149,7 @@ export class StoreMaintenance {
     }
   }
 
-  /** A fingerprint of compaction's inputs: record count, free space and corrupt segments. */
+  /** A fingerprint of the store's state. Compaction that found no work waits until it changes. */
   #circumstances(): string {
     const { space, segmentBytesMax } = this.#access;
     const spareSegments = Math.min(2, space.spareBytes / segmentBytesMax);
@@ -180,7 +180,7 @@ export class StoreMaintenance {
 
   async #compact(circumstances: string): Promise<void> {
     const { context, index, space, segmentBytesMax, logger } = this.#access;
-    // Wait for running changes, because the index totals lag behind the log's record count.
+    // Wait for writes and deletes in flight, so that `liveBytes` includes them.
     await this.#access.drain();
     const { liveBytes } = index.totals;
     for (const [number, bytes] of this.#corrupt) {
@@ -195,8 +195,8 @@ export class StoreMaintenance {
       return;
     }
     const { number } = segment;
-    // A corrupt segment is retried once its live bytes change. Read them before compacting, so that
-    // a repair during the attempt counts as a change.
+    // Compaction of a corrupt segment is retried only once its live byte count changes. Take that
+    // count before compacting, so that a shard repaired during this attempt triggers a retry.
     const bytes = liveBytes.get(number);
     const copyBytes = copyBytesOf(segment, liveBytes, segmentBytesMax);
     const freedBytes = await withSpaceReservation({ ...context, space }, copyBytes, (take) =>
@@ -221,8 +221,8 @@ export class StoreMaintenance {
   async #save(isExact: boolean, isLast = false): Promise<void> {
     const { context, index } = this.#access;
     const { table } = context;
-    // Fix the point where crash recovery will start before waiting for pending writes. All records
-    // before that point are then in the index when the checkpoint is saved (K1).
+    // First note where crash recovery will start, then wait for pending writes. That way all
+    // earlier records are in the index when the checkpoint is saved (K1).
     const { nextNumber } = table;
     const records = this.#records();
     const unsettled = table.unsettled();

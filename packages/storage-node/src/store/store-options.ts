@@ -32,6 +32,6 @@ export interface SegmentStoreOptions {
   readonly isIndexCorrupt?: boolean;
   /** Called on index corruption. The owner must reopen the store with `isIndexCorrupt`. */
   readonly onIndexCorrupt?: () => void;
-  /** Called when disk space or file descriptors are free again. The owner must reopen the store. */
+  /** Asks to reopen a store that ran out of space or file descriptors, now that some are free. */
   readonly onSpaceFreed?: () => void;
 }

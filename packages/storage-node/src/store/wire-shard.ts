@@ -8,7 +8,7 @@ const NO_BUFFER = new Uint8Array();
 
 /** The destination of an upload's bytes. Its buffer may extend past the end of the shard. */
 export interface UploadTarget extends BodySink {
-  /** Stores the shard once it matches the checksum `table`. `shorter` is set if truncated. */
+  /** Stores the shard with its checksum `table`. `shorter` describes a shard that ended early. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
   flush?(): Promise<void>;
   discard(): Promise<void>;

@@ -23,7 +23,7 @@ export interface ShardStoreCase {
 
 const PAGE = 64 * 1024;
 const MIB = 1024 * 1024;
-/** Boundary shard sizes: one byte, around a page, and around the limit for a dedicated segment. */
+/** Edge-case shard sizes. Those near 1 MiB test the size above which a shard gets its own file. */
 const SIZES = [1, 16, PAGE - 1, PAGE, PAGE + 1, 3 * PAGE + 17, MIB, MIB + 16, 3 * MIB + 5];
 
 export const SHARD_STORE_CASES: readonly ShardStoreCase[] = [

@@ -74,8 +74,8 @@ function stillApplies(
 }
 
 /**
- * Replaces a version's body with `data`, if given, and returns the head for the caller to store.
- * The old blobs become garbage in the same apply, unless other versions share them.
+ * Replaces a version's content with `data`, if given, and returns its metadata for the caller to
+ * store. The old blobs are released for garbage collection, unless other versions share them.
  */
 export function replaceData(
   state: IndexState,
@@ -91,8 +91,8 @@ export function replaceData(
   blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
-  // If other versions share the old body, the new body needs a new id. Use the log index: it cannot
-  // collide with the default ids, which are version sequences and far larger.
+  // If other versions share the old body, the new body needs a new id. The log index cannot
+  // collide: a body's id is normally its version's sequence number, which is far larger.
   const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
   state.releaseBody(at, head, nowMs);
   bodies.put(at, bodyIdOf(replaced), { ...data, parts });

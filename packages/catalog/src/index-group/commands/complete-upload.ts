@@ -52,7 +52,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
       ? state.putVersion(at, args, version, context)
       : { commit: replicated, owner: null };
   if (owner !== null) for (const blob of body.blobs) state.blobs.own(blob, owner);
-  // A duplicate replica creates no version, so all of its parts are released.
+  // No version is created if another region had already replicated it here. Then free all parts.
   const used = owner === null ? [] : chosen;
   const chosenNumbers = new Set(used.map(({ partNumber }) => partNumber));
   const result = { ...commit, etag: draft.etag, checksum: draft.checksum };

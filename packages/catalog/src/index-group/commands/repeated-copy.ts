@@ -13,10 +13,10 @@ type Copy = VersionAttributes & { readonly etag: string };
 
 /**
  * Deduplicates a replicated version that this region already has, or has deleted (R-19). Returns
- * null if the copy must create a version, as a repair does after a deletion (R-27).
+ * null if the caller must create it: it is new, or `verify --repair` is restoring it (R-27).
  *
  * A duplicate can carry newer tags or a newer ACL, because its sender does not know that the first
- * copy arrived. Between two `null` versions, the last write wins.
+ * copy arrived. Between two versions with the id `null`, the last write wins.
  *
  * @throws StoreError PRECONDITION_FAILED when another version has the same id, before any change
  */

@@ -1,7 +1,4 @@
-/**
- * The commands that restore archived versions. They change only the head, since archived blobs are
- * read in place. So no crash can lose a restored copy, and an expiring restore deletes no data.
- */
+/** The commands behind RestoreObject. They change only metadata: archived data is read in place. */
 import { StoreError } from '@azimuth/common';
 import { checkDecision } from '@azimuth/records';
 import type { Restore, VersionHead } from '@azimuth/records';
@@ -56,6 +53,6 @@ function settled(head: VersionHead, restore: Restore, { nowMs }: CommandContext)
   if (restore.readyMs === null) return ended;
   if (head.storageClass !== INTELLIGENT_TIERING)
     return { ...head, restore: { ...restore, readyMs: null } };
-  // An Intelligent-Tiering restore never expires. The next tiering scan moves the data.
+  // Intelligent-Tiering restores are permanent: mark the version as readable and just accessed.
   return { ...ended, accessTier: 'ARCHIVE_INSTANT_ACCESS', accessedMs: nowMs };
 }

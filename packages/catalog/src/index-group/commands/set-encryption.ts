@@ -22,8 +22,8 @@ export function setEncryption(
     version.head.isDeleteMarker ||
     lifecycleStamp(version.head) !== stamp ||
     (version.head.encryption?.wrappedKey ?? null) !== expectedKey ||
-    // New data must come with the first encryption, and only then. Later changes just rewrap the
-    // data key, so that ciphertext copied by a concurrent lifecycle transition stays readable.
+    // Require `data` for the first encryption, and forbid it later: the data key must not change,
+    // or ciphertext that a concurrent lifecycle transition is copying would become unreadable.
     (expectedKey === null) === (data === null)
   ) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'encryption' });

@@ -45,7 +45,7 @@ export function updateVersion(
   const version = findVersion(versions, at, args);
   const { head } = version;
   const { versionId } = head;
-  // Only the replication states of a delete marker can change.
+  // On a delete marker, reject every update except that of its replication status.
   if (head.isDeleteMarker && (changesAttributes(args) || args.replication === undefined)) {
     throw new StoreError('DELETE_MARKER', { versionId });
   }
@@ -95,7 +95,7 @@ function decideLock(
   if (remoteLock !== undefined) {
     const after = mergeLocks(head, remoteLock, nowMs, trustedMs);
     if (isDeepStrictEqual(after, lockOf(head))) return null;
-    // A legal hold has a counter per region. Cap them, or merges could grow the record forever.
+    // `legalHold` keeps an entry for each region that ever placed a hold, so bound its size.
     if (Object.keys(after.legalHold ?? {}).length > HOLD_REGIONS_MAX) {
       throw new StoreError('PRECONDITION_FAILED', { condition: 'replica: too many legal holds' });
     }
@@ -116,7 +116,7 @@ function decideLock(
   return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, trustedMs) };
 }
 
-/** Applies attribute changes. Of a stale change from another region, only the lock is merged. */
+/** Applies attribute changes. Across regions the last writer wins, but `lock` always applies. */
 function withAttributes(
   head: VersionHead,
   args: Args,
@@ -129,8 +129,8 @@ function withAttributes(
     return withChange(locked, args, context);
   }
   if (lock === undefined || head.replica !== undefined) return locked;
-  // Replicate the merged lock. Bump the change time, so that a copy already in flight without this
-  // lock cannot mark the version COMPLETED.
+  // Another region's update changed our Object Lock state, so replicate the version again. Bump its
+  // change time, so that an older copy still in flight cannot mark replication COMPLETED.
   const changed = { ...last, timeMs: last.timeMs + 1 };
   return { ...locked, ...pendingAgain(head.replication), changed };
 }
@@ -164,7 +164,7 @@ function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): V
   const changed = { ...head, tags, acl };
   if (change === undefined) return changed;
   // This change came from another region. If the version originated here, forward the change to all
-  // destinations: one that had no replica when it was made would keep the old tags.
+  // destinations: one that received the version only after the change would keep the old tags.
   if (typeof change === 'object') {
     const copies = head.replica === undefined ? head.replication : undefined;
     return { ...changed, ...pendingAgain(copies), changed: change };
@@ -204,7 +204,7 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
       const next = isRepair ? { ...state, isRepair } : state;
       return [[destination, withCopyIds(next, old, state)] as const];
     }
-    // Ignore an outdated result, except for the destination's version ids: later updates need them.
+    // Ignore a stale replication status, but keep its remote version ids: later updates need them.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
   });
   if (accepted.length === 0) return head;

@@ -10,10 +10,7 @@ import { QUERY_LIMIT_MAX } from '../queries/paging';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey } from '../record-keys';
 
 const LIFE_MS = 30 * DAY_MS;
-/**
- * Limit on change count records (one per bucket, author and minute), over all accounts. One
- * account's share of it is enough for five authors that write nonstop.
- */
+/** Limit on stored change counters (one per bucket, requester and minute), over all accounts. */
 const COUNTS_MAX = 1_000_000;
 const MINUTE_BYTES = 4;
 
@@ -21,8 +18,8 @@ type Query = IndexQueries['ListChangeCounts'];
 type Change = 'overwrites' | 'deletes' | 'versionDeletes';
 
 /**
- * Counts a bucket's overwrites and deletes per minute and author. A split copies the counts, so
- * each names the index group that made it, and only that group reports it.
+ * Counts a bucket's overwrites and deletes per minute and requester. Splitting an index group
+ * copies its counts. To avoid duplicates, only the group that recorded a count reports it.
  */
 export class ChangeCounts {
   readonly #records: CheckedStore;

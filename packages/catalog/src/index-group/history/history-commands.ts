@@ -12,7 +12,7 @@ import { findAgain } from './history-queries';
 import { isReadable } from './key-walk';
 import type { RemovedVersion } from './removed-versions';
 
-/** Limits the work of one command: it stops after freeing this many blobs (a version's maximum). */
+/** A command stops after freeing this many blobs, which bounds the time to apply it. */
 const BLOBS_PER_COMMAND = 10_000;
 const REWIND: Actor = { name: 'rewind', bypassesGovernance: false };
 
@@ -56,7 +56,7 @@ export const HISTORY_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Reverts one key to an earlier version. False if either changed since the rewind was planned. */
+/** Reverts a key to an earlier version. False if the key or that version changed since planning. */
 function rewindKey(
   state: IndexState,
   { bucketId, tracking, defaultRetention, ...args }: RewindArgs,
@@ -77,7 +77,7 @@ function rewindKey(
   if (old === null || !isReadable(old) || old.head.isDeleteMarker) return false;
   const holder = { ...old.head, bodyId: bodyIdOf(old.head) };
   const existing = old.serial === null && state.versions.find(at, holder.versionId);
-  // Every version that shares a body must store its `bodyId` (Y3).
+  // The old version will share its data with the new one, so both must store its `bodyId` (Y3).
   if (existing) state.versions.replaceHead(at, existing, holder);
   state.bodies.share(at, holder);
   const version = { draft: { ...draftOf(holder), ...copies }, partsCount: holder.partsCount };
@@ -97,7 +97,7 @@ function draftOf(head: VersionHead): VersionDraft {
   return { key, sizeBytes, etag, checksum, ...withoutField(attributesOf(head), ...own) };
 }
 
-/** Drops a version from the recovery window. Returns how many blobs became garbage. */
+/** Makes a deleted version unrecoverable. Returns how many blobs became garbage. */
 function release(
   state: IndexState,
   at: KeyAddress,

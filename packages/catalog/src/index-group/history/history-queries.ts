@@ -30,7 +30,7 @@ export async function getVersionAt(
       return key?.toString() === args.key ? walk.versionAt(key, args.timeMs) : null;
     });
     if (found === null) return null;
-    // Re-read, as entries may have been applied meanwhile: head and body must be consistent.
+    // Re-read the version, as a write may have changed or removed it during the search above.
     const version = findAgain(state, at, { ...found.head, serial: found.serial });
     if (version === null) continue;
     const { head } = version;
@@ -41,7 +41,7 @@ export async function getVersionAt(
   throw new StoreError('OVERLOADED', { reason: 'the version was removed during the read' });
 }
 
-/** Rereads a live or removed version that a scan found earlier; null if it is gone. */
+/** Rereads a version, from the history of deleted ones if `serial` is set; null if absent. */
 export function findAgain(
   { versions, removed }: IndexState,
   at: KeyAddress,

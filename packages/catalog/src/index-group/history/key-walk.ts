@@ -24,18 +24,18 @@ import type { RemovedVersion } from './removed-versions';
 
 /** Approximate number of versions that one query reads, so that it cannot starve other tenants. */
 const VERSIONS_READ_MAX = 2_000;
-/** Extra versions that a rewind query may read of the key at which the previous page stopped. */
+/** Added to `VERSIONS_READ_MAX` for an object key that the previous page could not finish. */
 const RESUMED_READ_MAX = 8_000;
 
 export type HistoricalVersion =
   RemovedVersion | { readonly head: VersionHead; readonly serial: null };
 
-/** False if the version's data is gone, or is in the recovery window and `withKept` is false. */
+/** True for a live version or, if `withKept`, a deleted one whose data is still retained. */
 export function isReadable(version: HistoricalVersion, withKept = true): boolean {
   return version.serial === null || (version.isKept && withKept);
 }
 
-/** A key's current version now, at a rewind's target time, and when that rewind started. */
+/** Which version of a key was current: now, at the time to rewind to, and as the rewind began. */
 export interface KeyHistory {
   readonly key: string;
   readonly current: VersionHead | null;
@@ -46,9 +46,9 @@ export interface KeyHistory {
 /**
  * Iterates in listing order over the keys that have or had versions, on one consistent view.
  *
- * A key's version at a given time has the greatest sequence among those created and not yet removed
- * by then. A seek skips later versions. A removed version links to the next older one that still
- * existed, which allows skipping those removed before it.
+ * A key's version at a given time is the newest one created and not yet removed by then. To find it
+ * without reading the whole history, the search seeks to that time and follows links: each removed
+ * version points to the next older one that still existed at its removal.
  */
 export class KeyWalk {
   readonly #bucketId: string;
@@ -71,7 +71,7 @@ export class KeyWalk {
     this.#removed = new RecordCursor(this.#range, ...partOf('R'));
   }
 
-  /** True once the walk has used up its read budget, and the query should end its page. */
+  /** True once so many versions were read that the query should end its page. */
   get isSpent(): boolean {
     return this.#versionsRead >= VERSIONS_READ_MAX;
   }
@@ -95,9 +95,9 @@ export class KeyWalk {
   }
 
   /**
-   * Returns the peeked key's version at `timeMs`, and advances past the key.
+   * Returns the version at `timeMs` of the key that `peek` returned, and advances past the key.
    *
-   * @throws StoreError INVALID_ARGUMENT when that needs too many versions
+   * @throws StoreError INVALID_ARGUMENT if it would read more than `VERSIONS_READ_MAX` versions
    */
   async versionAt(keyBytes: Buffer, timeMs: number): Promise<HistoricalVersion | null> {
     const past = await this.take(keyBytes, { timeMs, startMs: timeMs, from: null });
@@ -107,10 +107,10 @@ export class KeyWalk {
   }
 
   /**
-   * Finds the peeked key's versions that were current at `timeMs` and at `startMs` (a rewind's
-   * start), and advances. If the read limit is reached before the version at `timeMs`, returns a
-   * position to pass as `from` to a new walk. If only the version at `startMs` is still missing,
-   * uses the current version, provided that it existed then.
+   * Finds the key's versions that were current at `timeMs` and at `startMs`, and moves to the next
+   * key. Reads at most `VERSIONS_READ_MAX` versions. If that does not reach the one at `timeMs`,
+   * returns a position to resume at (`from`). If only the one at `startMs` is not reached,
+   * substitutes the current version, provided that it existed then.
    */
   async take(
     keyBytes: Buffer,
@@ -142,7 +142,7 @@ export class KeyWalk {
     return { key, current: current?.head ?? null, atTime: at(timeMs), atStart: at(startMs) };
   }
 
-  /** Seeks to a resume position. At equal sequence, the live version precedes removed ones. */
+  /** Moves the cursors to where an earlier call stopped within a key's versions. */
   #skipTo(address: Buffer, { sequence, serial }: HistoryPosition): void {
     this.#older.skipTo(recordKey('v', address, invertedSequence(sequence)));
     this.#removed.skipTo(removedKey({ address }, sequence, serial ?? Number.MAX_SAFE_INTEGER));

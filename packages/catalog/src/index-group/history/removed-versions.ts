@@ -25,7 +25,7 @@ import { createdMsOf } from '../versions/version-order';
 import type { KeyAddress } from '../versions/version-store';
 
 const TOMBSTONE_LIFE_MS = 30 * DAY_MS;
-/** Maximum tombstones over all accounts. Each takes about 350 bytes with its expiry entry. */
+/** Maximum tombstones of deleted versions, over all accounts. Each takes about 350 bytes. */
 const TOMBSTONES_MAX = 2_000_000;
 const TIME_BYTES = 6;
 const BUCKETS_PER_QUERY = 100;
@@ -36,27 +36,29 @@ export interface RemovedVersion {
   readonly head: VersionHead;
   /** Sequence of the key's next older version at the time of removal; 0 if there was none. */
   readonly olderSequence: number;
-  /** Log index of the removal. It tells apart repeated removals of the same version. */
+  /** Raft log index of the removal. It makes this record's key unique. */
   readonly serial: number;
   readonly removedMs: number;
   /** True while the version can still be recovered. False for a tombstone, which has no data. */
   readonly isKept: boolean;
   readonly account: string;
-  /** Start time of the rewind that removed the version; null for any other removal. */
+  /** If a point-in-time restore removed the version, when that restore began; otherwise null. */
   readonly rewindMs: number | null;
 }
 
 type Fields = [number, boolean, string, number | null, Uint8Array];
 
 /**
- * The versions that were removed from buckets with versioning or a recovery window.
+ * The versions that were removed from buckets with versioning or a recovery window (the period in
+ * which deletions can be undone).
  *
  * W1 During the window, a version keeps its metadata, data and KMS key, and counts as usage.
- * W2 Afterwards, a tombstone tells only that the version existed, and when. So a read at that time
- *    gets an error and not the version before it.
- * W3 Tombstones expire. The bucket then remembers up to which time its history is incomplete.
- * W4 No size quota evicts the tombstone of a version that an operator purged within its window. A
- *    flood of deletes could otherwise mark that time as incomplete, and so block a rewind.
+ * W2 Afterwards, a tombstone tells only when the version existed. So a point-in-time read of that
+ *    period gets an error and not the version before it.
+ * W3 Tombstones expire. The bucket then remembers up to which time its history is incomplete, and
+ *    cannot be rewound to before that time.
+ * W4 No size quota evicts the tombstone of a version that an operator purged within its window.
+ *    Otherwise a flood of deletes could force it out, and so block a rewind within the window (W3).
  */
 export class RemovedVersions {
   readonly #records: CheckedStore;
@@ -86,7 +88,7 @@ export class RemovedVersions {
     return content === null ? null : decodeRemoved(key, content);
   }
 
-  /** Records a version's removal. With a recovery window, the caller must not release the body. */
+  /** Records a removal. With `tracking.hasWindow` it can be undone, so do not free the data. */
   add(at: KeyAddress, stored: StoredVersion, tracking: Tracking, context: CommandContext): void {
     const { head, olderSequence } = stored;
     const { index: serial, nowMs, rewindMs = null } = context;
@@ -105,7 +107,7 @@ export class RemovedVersions {
     } else this.#addTombstone(at, version, nowMs);
   }
 
-  /** Turns a recoverable version into a tombstone. The caller must release its data. */
+  /** Replaces a deleted but still restorable version by a tombstone. The caller frees its data. */
   release(at: KeyAddress, version: RemovedVersion, nowMs: number, isPurge: boolean): void {
     this.#count(at, version, -1, nowMs);
     this.#addTombstone(at, version, nowMs, isPurge);
@@ -158,7 +160,7 @@ export class RemovedVersions {
     return page.map(([key]) => idOf(key.subarray(BUCKET_ID_BYTES + TIME_BYTES)));
   }
 
-  /** Lists the buckets that have versions in their recovery window. Costs one seek per bucket. */
+  /** Lists the buckets with deleted versions that are still recoverable. One seek per bucket. */
   async keepingBuckets(
     after: string | null,
   ): Promise<IndexQueries['ListKeepingBuckets']['result']> {
@@ -188,7 +190,7 @@ export function decodeRemoved(key: Buffer, content: Buffer): RemovedVersion {
   return { head, olderSequence, serial: sequenceOf(key), removedMs, isKept, account, rewindMs };
 }
 
-/** Reduces a head to a tombstone. Of the client's data, only the object key remains. */
+/** Reduces a version's metadata to a tombstone, which keeps no user data except the object key. */
 function tombstoneOf(head: VersionHead): VersionHead {
   const { key, versionId, sequence, isDeleteMarker } = head;
   return {

@@ -12,7 +12,7 @@ import type { KeyHistory, HistoricalVersion } from './key-walk';
 export function stepOf(history: KeyHistory, rewindMs: number | null): RewindStep {
   const { key, current, atTime: then, atStart } = history;
   if (rewindMs === null) return stepTo(key, current, then);
-  // Report a key that this rewind already changed, so that replanning gives the same totals.
+  // This rewind has already changed the key. Return that action, so that a retry still counts it.
   if (rewindOf(current, atStart) === rewindMs) {
     const action = objectOf(current) === null ? 'remove' : 'restore';
     return { key, action, sizeBytes: current?.sizeBytes ?? 0, change: null };

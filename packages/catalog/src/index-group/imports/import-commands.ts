@@ -30,7 +30,7 @@ export const IMPORT_COMMANDS = {
     }
     const after = { ...withoutField(before, 'retention', 'legalHold'), ...attributes };
     if (!isDeepStrictEqual(lockOf(before), lockOf(after))) {
-      // Bypass GOVERNANCE retention, as a user at the source may have. COMPLIANCE still holds.
+      // Bypass GOVERNANCE (never COMPLIANCE) retention, to mirror a bypass at the import source.
       const isAllowed = mayChangeRetention(before, after, context.trustedMs, true);
       state.locks.enforce(at, { versionId, action: 'change', isAllowed, before, after }, context);
     }

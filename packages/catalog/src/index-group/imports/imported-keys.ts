@@ -57,7 +57,7 @@ export class ImportedKeys {
     return this.#sealsBytes(bucketId) ?? 0;
   }
 
-  /** Checks for space to record a delete during an import. @throws StoreError INVALID_ARGUMENT */
+  /** Checks for space to mark a key as not to be imported. @throws StoreError INVALID_ARGUMENT */
   requireCapacity(at: KeyAddress, bytesMax = Infinity): void {
     if (this.sizeBytes(at.bucketId) < Math.min(bytesMax, SEALS_BYTES_MAX) || this.isSealed(at))
       return;
@@ -86,7 +86,7 @@ export class ImportedKeys {
     });
   }
 
-  /** Bytes of the records that close keys to the bucket's import; null if no import runs. */
+  /** Size of the records that mark keys which an import must not touch; null if no import runs. */
   #sealsBytes(bucketId: string): number | null {
     return this.#records.getRecord(importKey(bucketId)) as number | null;
   }

@@ -7,8 +7,8 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 import type { ImportedKeys } from './imported-keys';
 
 /**
- * Checks that the sequence number chosen for an imported version is still valid (I1, I2). The key
- * may have changed since the importer read it, in which case the importer plans again.
+ * Checks that an imported version still fits at its planned place in the key's version order (I1,
+ * I2). If not, the key has changed since the importer read it, and the importer plans again.
  * @throws StoreError PRECONDITION_FAILED
  */
 export function checkImportedPosition(

@@ -14,10 +14,7 @@ const SEARCHED_VERSIONS_MAX = 5_000;
 type Query = IndexQueries['ListBodyHolders'];
 type Holder = Query['result'][number];
 
-/**
- * Lists the versions that reference a body. A body id is normally its only version's sequence, so
- * the key's other versions are searched only after a rewind or a transition.
- */
+/** Lists the versions of a key that reference the stored object data `bodyId`. */
 export async function listBodyHolders(
   { records, versions, bodies }: IndexState,
   { bodyId, ...object }: Query['args'],

@@ -7,8 +7,8 @@ import type { IndexState } from '../index-state';
 
 const READ_EVENTS = 500;
 /**
- * Most events to search for the oldest unreplicated version. The first unconsumed events may
- * already be replicated, because workers checkpoint late and finish out of order.
+ * Most change log events to search for the oldest unreplicated version. The search starts at the
+ * replication workers' checkpoint, which lags, so it must skip versions that are already copied.
  */
 const ARRIVED_EVENTS_MAX = 10_000;
 
@@ -26,7 +26,7 @@ export async function copyBacklog(state: IndexState, bucketId: string): Promise<
   return { rules, oldest };
 }
 
-/** Finds the oldest unconsumed event whose version is still PENDING for `destination`. */
+/** Finds the oldest version in the bucket's change log that awaits replication to `destination`. */
 async function oldestPending(
   { events, versions, slots }: IndexState,
   bucketId: string,

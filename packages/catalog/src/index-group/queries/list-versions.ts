@@ -32,10 +32,8 @@ type Args = IndexQueries['ListVersions']['args'];
 type Result = IndexQueries['ListVersions']['result'];
 
 /**
- * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). The current version of a key
- * is a `k` record, the older versions are `v` records. One reader reads both key ranges
- * alternately, so that everything comes from the same state. Every record that is read becomes an
- * entry, or a seek skips it with all others under its common prefix.
+ * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). Current and older versions
+ * are stored in separate key ranges. One iterator reads both, so that the page is consistent.
  *
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */
@@ -55,7 +53,8 @@ export async function listVersions(
 }
 
 /**
- * Rejects a version-id marker that the key cannot have had. Only its own index group can tell.
+ * Rejects a version-id marker in another object store's format, if this index group owns the key
+ * and has never received a replicated or imported version for the bucket.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -80,7 +79,7 @@ class VersionScan {
   readonly #rows: ListRowWriter | null;
   #rowsBytes = 0;
   #versionsCount = 0;
-  /** The common prefix or the version that was taken last. */
+  /** The common prefix or version most recently added to the page. */
   #last: string | KeyValuePair | null = null;
   #isTruncated = false;
 
@@ -169,14 +168,14 @@ class VersionScan {
   }
 
   /**
-   * Returns the sequence below which a key's listing resumes after the version-id marker. An id
-   * encodes its position, so this works even for a deleted version. A deleted `null` or imported id
-   * has none, so the key is listed again from the top: a duplicate is better than a gap.
+   * Returns the sequence number of the version-id marker; the key's listing resumes below it. If
+   * that version was deleted, the number is decoded from its id. That fails for `null` and imported
+   * ids, so all the key's versions are listed again: a duplicate is better than a gap.
    */
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;
     if (versionId === null || this.#after === null || !key.equals(this.#after)) return Infinity;
-    // Resolve `null` from the listed snapshot: in the live state it may be another version by now.
+    // Look up version id "null" in the listing's snapshot: a newer write may have reused that id.
     if (versionId === NULL_VERSION_ID && current.nullSequence > 0) return current.nullSequence;
     if (versionId === current.head.versionId) return current.head.sequence;
     const at = addressOf({ bucketId: this.#args.bucketId, key: current.head.key });

@@ -23,7 +23,7 @@ export class RecordCursor {
     return this.#buffered.at(-1) ?? null;
   }
 
-  /** Removes and returns the next record; null when `peek` has to read more. */
+  /** Removes and returns the next buffered record; null if none. `peek` refills the buffer. */
   take(): KeyValuePair | null {
     return this.#buffered.pop() ?? null;
   }

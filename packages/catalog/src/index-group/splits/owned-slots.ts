@@ -11,20 +11,19 @@ const KEY = Buffer.from('S');
 export interface LastSplit {
   /** The split's number, which is the count of index groups after the split. */
   readonly split: number;
-  /** Log index of the split entry. */
+  /** Index of the Raft log entry that split the index group in two. */
   readonly index: number;
   readonly incarnations: readonly string[];
-  /** Key at which to resume deleting the records that the other group now owns; null when done. */
+  /** Cursor for deleting the records that went to the other half of the split; null when done. */
   readonly sweepFrom: Uint8Array | null;
 }
 
 /**
- * The index slots (key hash partitions) that an index group owns. See
- * docs/decisions/0038-groups-that-split.md.
+ * The key hash partitions (slots) of an index group. See docs/decisions/0038-groups-that-split.md.
  *
- * S1 A split clones the parent's state. Only a group's name says which half of the slots it owns.
+ * S1 A split yields two groups with identical state. Each derives its slots from its own name.
  * S2 From the split's log entry on, each group refuses requests for the other's slots. Above all,
- *    it never says that a blob of the other group is unreferenced.
+ *    it never reports the other's blobs as unreferenced, which would get them deleted.
  * S3 Range reads skip the other group's records until a background sweep has deleted them.
  */
 export class OwnedSlots {
@@ -64,17 +63,17 @@ export class OwnedSlots {
     return this.#last === null || indexGroupOfSlot(slot, this.#last.split) === this.#group;
   }
 
-  /** False if the record's index slot has moved away. Records without a slot always stay. */
+  /** False if a split has moved the record to another index group. */
   ownsRecord(key: Buffer, content: Buffer): boolean {
     const slot = slotOfRecord(key, content);
     return slot === null || this.owns(slot);
   }
 
   /**
-   * Checks that this index group owns a request's index slots (S2). If `slotsOf` returns null, the
-   * request covers the whole group, and `split` must be the group's latest split.
-   *
-   * @throws StoreError WRONG_GROUP; `detail.group` is where to send a request for one slot
+   * Checks that this index group owns the key hash partitions (slots) that a request touches (S2).
+   * If `slotsOf` returns null, the request covers the whole group. Then `split`, the number of the
+   * group's last split as the sender knows it, must be up to date.
+   * @throws StoreError WRONG_GROUP; for a single slot, `detail.group` names its owner
    */
   check(slotsOf: () => readonly number[] | null, split = 0): void {
     if (this.#last === null && split === 0) return;
@@ -95,7 +94,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** Makes range reads skip records that a split moved away (S3). Call again once they are gone. */
+  /** Hides records that a split moved away from range reads, or drops that filter after cleanup. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

@@ -1,4 +1,4 @@
-/** The index slots of records and requests. Pure. See `record-keys.ts` for the layout of keys. */
+/** Maps records and requests to their hash partitions (index slots). Pure. */
 import { indexSlotOfBlob, indexSlotOfKey } from '@azimuth/records';
 
 import { decodeOutboxRecord } from '../record-codec';
@@ -12,7 +12,7 @@ import {
 
 const ADDRESSED: ReadonlySet<string> = new Set(ADDRESS_KINDS);
 
-/** Returns a record's index slot; null for a record that belongs to the entire index group. */
+/** Returns the hash partition (index slot) that a record belongs to; null if it has none. */
 export function slotOfRecord(key: Buffer, content: Buffer): number | null {
   const kind = key.toString('latin1', 0, 1);
   if (ADDRESSED.has(kind)) return slotOfAddress(key, 1);
@@ -33,14 +33,14 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
     case 'z':
       return slotOfAddress(key, key.indexOf(0) + 9);
     default:
-      // A `q` record points to an outbox entry and is deleted with it, so it needs no index slot.
+      // This includes kind `q`, which only points to an `o` record and is deleted with it.
       return null;
   }
 }
 
 /**
- * Returns the seek target after all records with this kind and object key, which share an index
- * slot and may number millions. Null for a record without an object key.
+ * Returns the database key to seek to in order to skip all records with the same record type,
+ * bucket and object key as `key`. Null if that record type has no object key.
  */
 export function pastRecordsOfKey(key: Buffer): Buffer | null {
   if (!ADDRESSED.has(key.toString('latin1', 0, 1))) return null;
@@ -64,7 +64,7 @@ interface Addresses {
   readonly missing?: readonly { readonly blobId: string }[];
 }
 
-/** Requests exempt from the index slot check: they are valid for any slots, or check themselves. */
+/** Requests that skip the general check that this index group owns the keys they address. */
 const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'ReserveRoom',
   'CloseScan',
@@ -72,7 +72,7 @@ const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'SweepGroup',
 ]);
 
-/** Returns the index slots that a request touches; null if it addresses the entire group. */
+/** Returns the hash slots of a request's keys or blobs; null if it is for the whole Raft group. */
 export function slotsOfRequest(name: string, args: unknown): readonly number[] | null {
   if (FOR_ANY_SLOTS.has(name)) return [];
   const { upload, blob, blobIds, missing } = args as Addresses;

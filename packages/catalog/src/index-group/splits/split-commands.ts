@@ -38,7 +38,7 @@ function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void
 }
 
 /**
- * Builds the next `SweepGroup` command, since apply cannot read ranges. Null when finished.
+ * Builds the next command that deletes records given away in an index group split; null when done.
  * @throws StoreError STATE_CORRUPT
  */
 export async function nextSweep({

@@ -5,7 +5,7 @@ import type { RuleBacklog, VersionHead } from '@azimuth/records';
 import type { CheckedStore } from '../../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey, shareKey } from '../record-keys';
 
-/** Backlog counts are keyed by failure reason. PENDING copies have none, and use this key. */
+/** Unreplicated versions are counted by failure reason. Those that have not failed use this one. */
 const PENDING = '';
 const UNKNOWN_REASON = 'Unknown';
 
@@ -13,10 +13,8 @@ type CountedCopies = readonly [destination: string, rule: string, reason: string
 type Counts = readonly [versions: number, bytes: number];
 
 /**
- * Counts the copies that replication still has to make, for each bucket, destination and rule.
- *
- * The counts change in the apply that changes the version. So they are exact after a restart and in
- * a snapshot. A version that no rule concerns costs nothing.
+ * Counts the copies that replication still has to make, per bucket, destination and rule. A count
+ * changes atomically with its object version, so it is exact after a restart.
  */
 export class CopyCounts {
   readonly #records: CheckedStore;
@@ -25,7 +23,7 @@ export class CopyCounts {
     this.#records = records;
   }
 
-  /** Counts a new version, a change of a version, or its removal. */
+  /** Updates the counts of outstanding copies when a version is added, changed or removed. */
   change(bucketId: string, before: VersionHead | null, after: VersionHead | null): void {
     if (before?.replication === after?.replication) return;
     if (before !== null) this.#addVersion(bucketId, before, -1);

@@ -13,16 +13,16 @@ export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
 /** Maximum tombstones of deleted replicated versions, over all accounts. About 350 bytes each. */
 const DELETED_MAX = 4_000_000;
 /**
- * Deleting a nonexistent version adds a tombstone only below this fraction of the metadata quota.
- * Otherwise deletes of made-up ids could fill the quota, and so block incoming replication.
+ * Deleting a nonexistent version adds a tombstone only while tombstones use less than this fraction
+ * of the metadata quota. Otherwise made-up ids could fill it, and block incoming replication.
  */
 const ABSENT_SHARE = 1 / 2;
 
 interface Deletion {
   readonly versionId: string;
-  /** The deleted version's head; null if this region did not have the version. */
+  /** The deleted version's metadata; null if this region did not have the version. */
   readonly head: VersionHead | null;
-  /** The account charged for the tombstone. Not the version's owner, which its sender can forge. */
+  /** Who is charged for the tombstone. Not the version's owner, which a remote region can forge. */
   readonly account: Holder;
 }
 
@@ -44,7 +44,7 @@ export class DeletedReplicas {
   }
 
   /**
-   * Checks that the tombstones take less than the fraction `share` of a metadata quota.
+   * Checks that tombstones of deleted replicas use less than `share` of the quota `budget`.
    * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isQuota`
    */
   requireBudget(budget: MetadataBudget | undefined, share = 1): void {
@@ -54,8 +54,9 @@ export class DeletedReplicas {
   }
 
   /**
-   * Stores a tombstone if another region may still send a copy of the deleted version. The quota
-   * `budget` applies only to deletes of absent versions, so stored data can always be deleted.
+   * Stores a tombstone if another region may still send a copy of the deleted version. The metadata
+   * quota (`budget`) is enforced only if the version is absent, so that it never blocks freeing
+   * data.
    */
   add(
     at: KeyAddress,
@@ -76,7 +77,7 @@ export class DeletedReplicas {
     if (!isKnown) this.expiry.add(key, account, nowMs);
   }
 
-  /** True if this region has deleted the incoming version or, for id `null`, a newer one. */
+  /** True if this region has deleted the incoming version, or a newer one with its id (`null`). */
   has(at: KeyAddress, replica: ReplicaOrigin): boolean {
     const position = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
     return position !== null && (position === 0 || positionOf(replica) <= position);

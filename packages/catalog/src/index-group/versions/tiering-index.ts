@@ -11,8 +11,8 @@ const YES = Buffer.from([1]);
 type DueRestores = IndexQueries['ListDueRestores'];
 
 /**
- * Lets the curator find its work on storage classes without reading every bucket: the restores by
- * the time of their next step, and the buckets that have had tiered versions.
+ * Indexes RestoreObject requests by when they complete or expire, and records which buckets have
+ * used a tiered storage class. Background jobs thus find their work without reading every bucket.
  */
 export class TieringIndex {
   readonly #records: CheckedStore;

@@ -9,12 +9,12 @@ import type { KeyAddress } from './version-store';
 type Holder = Pick<VersionHead, 'sequence' | 'bodyId'>;
 
 /**
- * Stores versions' bodies: inline data or blob lists. After a rewind, versions can share one.
+ * Stores versions' bodies: inline data or blob lists. A restored version shares its original's.
  *
  * Y1 A blob belongs to one body, however many versions share that. So replacing a blob changes one
  *    record, and sharing costs the same for any size.
- * Y2 Bodies are reference-counted. A deleted version in its recovery window still counts.
- * Y3 Each version that shares a body has a `bodyId`. Those without one never read the count.
+ * Y2 Bodies are reference-counted. A deleted version counts for as long as it can be restored.
+ * Y3 Each version that shares a body has a `bodyId`. Other versions skip the reference count.
  */
 export class VersionBodies {
   readonly #records: CheckedStore;
@@ -40,12 +40,14 @@ export class VersionBodies {
     return this.#others(at, holder) > 0;
   }
 
-  /** Increments a body's reference count. */
+  /** Increments the reference count of the object data that the version `holder` points to. */
   share(at: KeyAddress, holder: Required<Holder>): void {
     this.#records.putRecord(keyOf('D', at, holder.bodyId), this.#others(at, holder) + 1);
   }
 
-  /** Decrements a body's reference count. At zero, deletes the body and returns it. */
+  /**
+   * Drops a version's reference to its data record. The last one deletes and returns the record.
+   */
   release(at: KeyAddress, holder: Holder): VersionBody | null {
     const [bodyId, others] = [bodyIdOf(holder), this.#others(at, holder)];
     if (others > 1) this.#records.putRecord(keyOf('D', at, bodyId), others - 1);

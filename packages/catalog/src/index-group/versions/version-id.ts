@@ -2,7 +2,7 @@ import { crc32c } from '@node-rs/crc32';
 
 const ALL_ONES = 0xffff_ffff_ffff_ffffn;
 const FORMAT = /^[0-9a-v]{32}$/;
-/** An id is four chunks of five bytes. Each is eight base32 digits, and fits in a number. */
+/** A 20-byte version id is encoded in four 5-byte chunks, so that each fits in a JS number. */
 const GROUPS = [0, 1, 2, 3];
 
 /** The id of the only version that an unversioned or suspended bucket writes. */
@@ -28,8 +28,7 @@ export interface VersionIdParts {
 
 /**
  * Returns the parts of an id that {@link encodeVersionId} made; null for any other text. Do not
- * trust them: a client that knows the format can forge an id with any sequence, even one that no
- * log will ever reach.
+ * trust them: a client can forge an id with any time and sequence number.
  */
 export function decodeVersionId(versionId: string): VersionIdParts | null {
   if (!FORMAT.test(versionId)) return null;

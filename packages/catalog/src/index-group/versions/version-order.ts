@@ -15,24 +15,25 @@ import type { VersionIdParts } from './version-id';
 /**
  * The order of a key's versions, including those replicated from other regions.
  *
- * A version id holds a time in ms, a log index, and 8 bits of the bucket id, which mostly differ
- * between regions. Time and bits give the version's position: a small range of sequences.
+ * Versions sort by a number, their sequence. A version id holds a time in ms, a log index, and 8
+ * bits of the bucket id, which mostly differ between regions. The time and these bits give the
+ * version's position: a small range of sequences.
  *
  * O1 Every region computes the same position from an id. So a version is found by its id alone, and
  *    a late or duplicate replica still gets its own position.
  * O2 A version gets a greater time than its key's newest version, and than every version in its
  *    bucket that was deleted by id. So a region's latest write stays current, even with a slow
- *    clock, and in a region that still has the deleted versions. Tenants choose the times of
- *    replicas, so no time passes from one bucket to another.
+ *    clock, and in a region that still has the deleted versions. This minimum is per bucket, as a
+ *    tenant can forge the times of replicas and must not affect other buckets.
  * O3 Two regions with equal bits can write versions at the same position. The first to arrive gets
  *    the middle sequence. Others go above it if their id is newer, else below. So all regions
- *    converge on one order. Three regions always have enough sequences.
- * O4 An imported version's id encodes nothing. Its sequence gives its position, as for `null`.
+ *    converge on one order. A position has enough sequences for three regions.
+ * O4 Imported ids and the id `null` encode nothing, so the stored sequence gives their position.
  */
 
-/** Half the range of sequence numbers that one version id maps to. Both ends stay unused. */
+/** Offset of the middle of the range of sort numbers (`sequence`) reserved for one version id. */
 export const HALF_POSITION = SEQUENCES_PER_POSITION / 2;
-/** The lowest valid sequence (September 2001), far from 0, which means "no version". */
+/** The lowest valid version sequence number. These encode a time: here, September 2001. */
 const SEQUENCE_MIN = 1e12 * SEQUENCES_PER_MS;
 const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 
@@ -45,11 +46,11 @@ export function sequenceOf({ timeMs, sequence }: VersionIdParts): number {
   return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_POSITION + HALF_POSITION;
 }
 
-/** Returns a version's position: the sequence that it gets in any region, barring a collision. */
+/** Returns the number by which all regions sort a version among its key's, before breaking ties. */
 export function positionOf({ versionId, sequence, lastModifiedMs }: VersionIdentity): number {
   const parts = decodeVersionId(versionId);
   if (parts !== null) return sequenceOf(parts);
-  // The id encodes no time. Use the sender's sequence, or else the modification time.
+  // The id encodes no time. Use the given `sequence` if valid, or else the modification time.
   if (sequence >= SEQUENCE_MIN) return sequence;
   return sequenceOf({ timeMs: lastModifiedMs, sequence: 0 });
 }
@@ -70,7 +71,7 @@ export function createdMsOf(
   return head.replica?.receivedMs ?? head.existsSinceMs ?? head.lastModifiedMs;
 }
 
-/** Returns a sequence above all versions whose ordering time is at most `orderTimeMs`. */
+/** Returns a sequence number (the sort key of versions) above all those up to this time. */
 export function sequenceAfter(orderTimeMs: number): number {
   return (orderTimeMs + 1) * SEQUENCES_PER_MS;
 }
@@ -80,7 +81,7 @@ export function isOlderId(versionId: string, other: string): boolean {
   return versionId === NULL_VERSION_ID || (other !== NULL_VERSION_ID && versionId > other);
 }
 
-/** Returns a replica's position in the version order; null if its id or time is invalid. */
+/** Returns the sort position of a version from another region; null for an invalid id or time. */
 export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
   const { versionId, sequence, lastModifiedMs } = replica;
   if (isNumericVersionId(versionId) && replica.hasNumericId !== true) return null;
@@ -90,9 +91,9 @@ export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number
   return isValidPosition(position, nowMs) && !isAhead ? position : null;
 }
 
-/** True if the timestamp encoded in version sequence `middle` is within the accepted range. */
+/** True if the time encoded in sequence number `middle` is neither too old nor too far ahead. */
 export function isValidPosition(middle: number, nowMs: number): boolean {
-  // A replica may get any sequence within `HALF_POSITION` of `middle` (O3), so check the lowest.
+  // A tie between regions can shift a sequence by `HALF_POSITION` (O3), so check the lowest.
   const isTimed = middle - HALF_POSITION >= SEQUENCE_MIN;
   return isTimed && middle <= (nowMs + REPLICA_AHEAD_MS_MAX) * SEQUENCES_PER_MS;
 }
@@ -113,14 +114,14 @@ export function compareWritten(a: VersionHead, b: VersionIdentity & { etag: stri
   return a.etag > b.etag ? 1 : -1;
 }
 
-/** True if the id suggests that another region wrote the version after `sinceMs`. */
+/** True if the id encodes a time from `sinceMs` on and another bucket, as a replica's id does. */
 export function isFromElsewhere(versionId: string, bucketId: string, sinceMs: number): boolean {
   const parts = decodeVersionId(versionId);
   if (parts === null || parts.timeMs < sinceMs) return false;
   return parts.sequence % BUCKET_VALUES !== bitsOf(bucketId);
 }
 
-/** Returns the sequence of a version that is written now, and the parts of its id (O2). */
+/** Returns a new version's sort key among its key's versions, and the fields of its id (O2). */
 export function nextOrder(
   bucketId: string,
   newest: VersionHead | undefined,
@@ -137,7 +138,10 @@ function bitsOf(bucketId: string): number {
   return Number.parseInt(bucketId.slice(0, 8), 16) % BUCKET_VALUES;
 }
 
-/** Returns the sequence numbers under which a noncurrent version with this id may be stored. */
+/**
+ * Returns the sort keys that a noncurrent version with this id may have. There are several, because
+ * a version takes a neighboring one if it collides with a version from another region.
+ */
 export function possibleSequences(versionId: string, current: StoredVersion): readonly number[] {
   if (versionId === NULL_VERSION_ID)
     return current.nullSequence === 0 ? [] : [current.nullSequence];
@@ -150,15 +154,12 @@ export function possibleSequences(versionId: string, current: StoredVersion): re
   return [middle, ...OTHER_SEQUENCES.map((offset) => middle + offset)];
 }
 
-/**
- * Where a version goes if one from another region already has its sequence number: the offsets from
- * that number, in the order in which they are used.
- */
+/** Offsets to try, in order, if a version's sequence number collides with another region's. */
 const OTHER_SEQUENCES = [2, -2, 1, -1, 3, -3];
 
 /**
- * Returns a sequence just above a deleted version's position, where a listing can resume. Infinity
- * if the id encodes no position.
+ * Returns an upper bound on the `sequence` (sort key) of the version with this id, so that a
+ * listing can resume there even if the version was deleted. Infinity if the id cannot be decoded.
  */
 export function endOfPosition(versionId: string): number {
   const parts = decodeVersionId(versionId);

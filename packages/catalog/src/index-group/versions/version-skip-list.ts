@@ -6,20 +6,18 @@ import { invertedSequence, recordKey } from '../record-keys';
 /** Log2 of the skip list's fan-out: each level has about 1/16 of the level below. */
 const LEVEL_BITS = 4;
 const LEVELS = 5;
-/** The sentinel sequence at the head of each skip list level. */
+/** The head of each skip list level: a sequence number above that of any real version. */
 const START = Number.MAX_SAFE_INTEGER;
 const END = 0;
 
-/** An object key. `address` is the common part of all its record keys. */
+/** `address` is a bucket id and an object key, encoded for use in database keys. */
 interface AddressedKey {
   readonly address: Buffer;
 }
 
 /**
- * The upper levels of a skip list over a key's versions (Pugh, CACM 33(6), 1990). It finds the
- * position of a late replica below thousands of newer versions.
- *
- * Only one write in 16 adds a node and touches these records. A key with one version has none.
+ * The upper levels of a skip list over a key's versions (Pugh, CACM 33(6), 1990). When replication
+ * delivers an old version, this finds where to insert it without reading all newer ones.
  */
 export class VersionSkipList {
   readonly #records: CheckedStore;
@@ -28,7 +26,7 @@ export class VersionSkipList {
     this.#records = records;
   }
 
-  /** Returns the lowest version sequence in the skip list above `sequence`; `START` if none. */
+  /** Returns the key's lowest indexed sequence number above `sequence`, or the sentinel `START`. */
   above(at: AddressedKey, sequence: number): number {
     return this.#path(at, sequence)[0] ?? START;
   }
@@ -81,8 +79,8 @@ function linkKey({ address }: AddressedKey, level: number, sequence: number): Bu
 }
 
 /**
- * Derives a version's skip list height from a hash. The hash includes the random bucket id, so a
- * tenant that chooses the sequence numbers of replicas cannot unbalance the list.
+ * Derives a version's skip list height from a hash. The hash includes the random bucket id, so even
+ * a tenant that controls `sequence` cannot unbalance the list.
  */
 function heightOf(at: AddressedKey, sequence: number): number {
   const bits = hash('sha256', linkKey(at, 0, sequence), 'buffer').readUInt32BE();

@@ -13,9 +13,9 @@ import { NULL_VERSION_ID } from './version-id';
 import { HALF_POSITION, isForeignId, isOlderId, possibleSequences } from './version-order';
 import { VersionSkipList } from './version-skip-list';
 
-/** Versions that a search walks linearly before it consults the skip list. */
+/** A lookup among a key's versions walks this many one by one before it uses the skip list. */
 const PASSED_BEFORE_SKIP_LIST = 8;
-/** Most versions that a search walks linearly. Skip list gaps exceed it with probability 2^-47. */
+/** A search fails after walking this many versions. The skip list makes that a 2^-47 chance. */
 const PASSED_MAX = 512;
 
 /** Identifies an S3 object. `address` is its encoding, shared by the KV keys of its records. */
@@ -25,21 +25,20 @@ export interface KeyAddress {
   readonly address: Buffer;
 }
 
-/** Called when a head is added (`before` is null), replaced, or removed (`after` is null). */
+/** Called when a version is added (`before` is null), changed, or removed (`after` is null). */
 type HeadListener = (at: KeyAddress, before: VersionHead | null, after: VersionHead | null) => void;
 
 /**
  * The versions of a key.
  *
- * K1 The current version, marker or not, is the `k` record. All others are `v` records. A list
- *    therefore reads one record for each key, however many versions there are.
- * K2 The versions of a key are a doubly linked list by sequence, newest first. Each change
- *    therefore needs a fixed number of point reads, and applying entries reads no range. A replica
- *    that arrives late finds its position by a skip list, with some hundred reads at most.
- * K3 At most one version is `null`, and the current version knows its sequence (V-5, V-7).
- * K4 Every head comes and goes through `insert`, `replaceHead` and `remove`. So the counts of
- *    copies, the tiering index, the locked keys and the indexes of uploads and imported ids are
- *    exact.
+ * K1 The current version, even a delete marker, is stored under the prefix `k`, all others under
+ *    `v`. A listing therefore reads one record for each key, however many versions there are.
+ * K2 The versions of a key are a doubly linked list, newest first. Each change therefore needs a
+ *    fixed number of point reads, and no range read. A version replicated out of order finds its
+ *    position by a skip list, with a few hundred reads at most.
+ * K3 At most one version has the id `null`, and the current version links to it (V-5, V-7).
+ * K4 Versions change only through `insert`, `replaceHead` and `remove`, which keep all derived
+ *    counters and secondary indexes exact.
  */
 export class VersionStore {
   readonly #records: CheckedStore;
@@ -91,9 +90,9 @@ export class VersionStore {
   }
 
   /**
-   * Picks the sequence number that orders a replicated version among its key's versions: `middle`,
-   * or a nearby number if another region wrote at the same position (O3). Null if none is free.
-   *
+   * Picks the sequence number that orders a replicated version among its key's versions. Prefers
+   * `middle`, which derives from its id. If another region's version has that number, picks a
+   * nearby one, in id order (O3 in version-order.ts). Null if none is free.
    * @throws StoreError PRECONDITION_FAILED when too many versions are newer
    */
   freeSequence(at: KeyAddress, middle: number, versionId: string): number | null {
@@ -118,7 +117,7 @@ export class VersionStore {
     return this.predecessor(at, this.#newerThan(at, current, sequence - 1));
   }
 
-  /** Inserts `head` in sequence order. `previous` is the key's current version before the call. */
+  /** Inserts a version in order among those of its key. `previous` is the newest one so far. */
   insert(at: KeyAddress, previous: StoredVersion | null, head: VersionHead): void {
     if (previous !== null && previous.head.sequence > head.sequence) {
       this.#insertOlder(at, previous, head);
@@ -157,7 +156,7 @@ export class VersionStore {
     if (isBelowCurrent || isNull) this.#putCurrent(at, { ...current, olderSequence, nullSequence });
   }
 
-  /** Returns the oldest version above `sequence`. A replicated version is inserted below it. */
+  /** Returns the key's oldest version whose sequence number is greater than `sequence`. */
   #newerThan(at: KeyAddress, current: StoredVersion, sequence: number): StoredVersion {
     let newer = current;
     for (let passed = 1; passed <= PASSED_MAX; passed += 1) {
@@ -177,7 +176,7 @@ export class VersionStore {
     return olderSequence === 0 ? null : required(this.#older(at, olderSequence), 'older version');
   }
 
-  /** Replaces the head of a version that was found before. Id and sequence must stay the same. */
+  /** Replaces a stored version's metadata. Its id and sequence number must stay the same. */
   replaceHead(at: KeyAddress, version: StoredVersion, head: VersionHead): void {
     assert(head.sequence === version.head.sequence, 'the head of another version');
     assert(head.versionId === version.head.versionId, 'the head of another version');
@@ -257,7 +256,7 @@ export class VersionStore {
   }
 }
 
-/** True if the id came from another store, and so needs a record that maps it to a sequence. */
+/** True if another store made the version id, so finding the version needs a lookup record. */
 function needsIdRecord(head: VersionHead | null): head is VersionHead {
   if (head === null || head.versionId === NULL_VERSION_ID) return false;
   return head.isImported === true || (head.replica !== undefined && isForeignId(head.versionId));

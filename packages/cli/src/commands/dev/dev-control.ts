@@ -1,4 +1,3 @@
-/** The commands that control a running development cluster. */
 import { NO_FAULTS } from '@azimuth/common';
 import type { Faults } from '@azimuth/common';
 import {

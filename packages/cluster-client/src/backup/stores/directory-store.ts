@@ -17,8 +17,8 @@ import type { BackupStore } from './backup-store';
 export const BACKUP_FOLDER = 'backups';
 
 /**
- * A backup store with one file per object; files with other names are ignored. Creates its
- * directory but not the parent, which may be a missing mount.
+ * A backup store with one file per object. It ignores unrelated files. It creates its directory,
+ * but not the parent, which may be on a volume that is not mounted.
  */
 export class DirectoryStore implements BackupStore {
   readonly name: string;

@@ -17,14 +17,13 @@ export interface BackupSpace {
   readonly usedBytes: number;
   /** Free space that backups may still use. */
   readonly roomBytes: number;
-  /** True when the disk is too full to retain anything for backups. */
+  /** True when the disk is too full to keep deleted shards that only backups still reference. */
   readonly isNearlyFull: boolean;
 }
 
 /** The backups on one storage disk. Its `name` is the id of the disk. */
 export interface DiskStore extends BackupStore, BackupSpace {}
 
-/** Returns the disks of a storage node. */
 export type DiskOpener = (
   node: StorageNodeEntry,
   signal: AbortSignal,

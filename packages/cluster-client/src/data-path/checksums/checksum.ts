@@ -12,7 +12,7 @@ import { openXxHash } from './xx-hash';
 const LANE_BYTES_MIN = 256 * 1024;
 
 let lanes: Md5Lanes | undefined;
-/** The newest unfinished MD5 of a large body. If set, further uploads use multi-buffer SIMD. */
+/** The newest unfinished MD5 of a large body. Detects concurrent uploads, to hash them together. */
 let latest: Digest | null = null;
 
 interface Digest {

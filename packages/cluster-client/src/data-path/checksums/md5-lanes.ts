@@ -9,7 +9,7 @@ const PAGES = 128;
 const LANES = 8;
 /** Most bytes hashed per stream in one batch, so that the streams' queues drain evenly. */
 const BATCH_BYTES = 64 * 1024;
-/** Most queued streams, and pieces per stream. Bounds the bookkeeping for tiny chunks. */
+/** Hashing starts once more than this many streams have data queued. */
 const WAITING_MAX = 32;
 const PIECES_MAX = 256;
 /** Memory layout of kernel/md5.ts. `STATES` and `SOURCES` are indexes of u32 words. */
@@ -23,7 +23,7 @@ type Kernel = Readonly<Record<'md5x1' | 'md5x4' | 'md5x8', (lengthBytes: number)
 
 interface Stream {
   readonly state: Uint32Array;
-  /** Whole blocks in the kernel's memory that are not hashed yet. */
+  /** Byte ranges in WASM memory that await hashing. Each holds whole 64-byte MD5 blocks. */
   readonly pieces: { from: number; readonly to: number }[];
   queuedBytes: number;
   /** The bytes after the last whole block. */
@@ -32,9 +32,9 @@ interface Stream {
 }
 
 /**
- * Computes the MD5 of several uploads in parallel SIMD lanes. `update` only queues a copy of the
- * bytes. They are hashed when the memory is full or a stream finishes. So no stream waits for
- * another, and an abandoned stream needs no clean-up.
+ * Computes the MD5 of several uploads in parallel SIMD lanes. Their bytes are copied to a shared
+ * queue, which is hashed when it is full or an upload finishes. So no upload waits for another, and
+ * an abandoned one needs no clean-up.
  *
  * @see Guilford et al., "Processing Multiple Buffers in Parallel to Increase Performance on Intel
  *   Architecture Processors", 2010
@@ -43,11 +43,10 @@ export class Md5Lanes {
   readonly #kernel: Kernel;
   readonly #memory: Uint8Array;
   readonly #words: Uint32Array;
-  /** The streams with queued bytes that are not hashed yet. */
   #waiting: Stream[] = [];
   #freeFrom = INPUT_OFFSET;
 
-  /** @param pages the size of the queue, in pages of 64 KiB */
+  /** @param pages the WebAssembly memory for input not yet hashed, in pages of 64 KiB */
   constructor(pages = PAGES) {
     const { memory, exports } = instantiateWasm(KERNEL_WASM_BASE64, pages);
     this.#kernel = exports as Kernel;
@@ -58,7 +57,7 @@ export class Md5Lanes {
       this.#words[step] = Math.abs(Math.sin(step + 1)) * 2 ** 32;
   }
 
-  /** Begins a stream. Call `finish` at most once. */
+  /** Starts an incremental MD5 hash. Call `finish` at most once. */
   open(): { update(bytes: Uint8Array): void; finish(): Buffer } {
     const stream = {
       state: Uint32Array.from(INITIAL_STATE),
@@ -115,7 +114,7 @@ export class Md5Lanes {
   #advance(streams: readonly Stream[]): void {
     const words = this.#words;
     let lengthBytes = BATCH_BYTES;
-    // An unused lane hashes the start of the memory, and nobody reads its result.
+    // Point all SIMD lanes at address 0, so that the unused ones still read valid memory.
     words.fill(0, SOURCES, SOURCES + LANES);
     streams.forEach(({ state, pieces }, lane) => {
       const { from, to } = required(pieces[0], 'piece');

@@ -31,7 +31,7 @@ export async function openXxHash(algorithm: XxHashAlgorithm): Promise<XxHash> {
   return hasher.open();
 }
 
-/** A hash's saved state while other hashes use the shared WASM instance; null before any input. */
+/** One hash computation. `state` saves its progress while others use the shared WASM instance. */
 interface Run {
   state: Uint8Array | null;
 }

@@ -21,9 +21,9 @@ export interface BlobWrite extends WriteOptions {
 }
 
 /**
- * Chooses a placement group for a new blob, and waits while none can take a zone-safe write. After
- * `SUSPECT_WAIT_MS` it also tries suspect disks and `excluded` groups, because the suspicions may
- * be wrong. A write to a strict bucket fails at once when the map shows an outage.
+ * Chooses a placement group for a new blob, and waits while none can store it durably enough. After
+ * `SUSPECT_WAIT_MS` it also tries recently failed disks and `excluded` groups, which may work after
+ * all. If the bucket forbids reduced redundancy, an outage in the map fails the write at once.
  *
  * @param excluded placement groups in which a write of this body has failed
  * @param deadlineMs by the monotonic clock

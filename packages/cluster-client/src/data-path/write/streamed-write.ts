@@ -14,7 +14,7 @@ import type { ChosenGroup, UnsafeBlob, WrittenBlob } from './stripe-writer';
 
 /** Most moves of one upload to another placement group. Each copies the bytes written so far. */
 const MOVES_MAX = 8;
-/** Pause after an upload fails to switch placement groups, so that a dead node gets marked down. */
+/** Longest wait for a newer cluster map before a failing upload tries another placement group. */
 const RETRY_PAUSE_MS = 500;
 
 /** Stores a body stripe by stripe, and moves it to another placement group if its own fails. */
@@ -57,11 +57,11 @@ async function stream(
 }
 
 /**
- * A streamed upload into one blob (docs/decisions/0030). When the blob can no longer become
- * zone-safe, the remaining disks persist its stripes so far. A new blob in another placement group
- * starts with a copy of these, and takes the rest of the body. The source waits meanwhile.
+ * A streamed upload into one blob (docs/decisions/0030). If too many disks fail for the blob to
+ * survive a zone loss, the upload pauses and moves: the remaining disks persist the stripes so far,
+ * and a new blob in another placement group gets a copy of these, then the rest of the body.
  *
- * M1 Only the last blob is returned, so the entire body meets W1 of `StripeWriter` in one group.
+ * M1 Only the last blob is returned. It holds the entire body, and survives the loss of any zone.
  * M2 The old stripes are kept until the new blob has them all, so a failed copy can be retried.
  * M3 A move begins between two stripes, so the new blob can take over the stripe buffer.
  */
@@ -74,7 +74,7 @@ class StreamedWrite {
   #pipeline: StripePipeline;
   #missingBytes: number;
   #moves = 0;
-  /** The pending `push` that waits for a move to another placement group, if any. */
+  /** Set while a chunk waits for this upload to switch to another placement group. */
   #moving: Promise<void> | null = null;
 
   constructor(
@@ -124,7 +124,7 @@ class StreamedWrite {
     await this.#discard(this.#pipeline);
   }
 
-  /** Fills the current stripe, moves the write to a new placement group, and continues (M3). */
+  /** Writes `chunk`, failing over to a new placement group at the next stripe boundary (M3). */
   async #pushAcrossMove(chunk: Uint8Array): Promise<void> {
     const { stripeFreeBytes } = this.#pipeline;
     await this.#pipeline.push(chunk.subarray(0, stripeFreeBytes));

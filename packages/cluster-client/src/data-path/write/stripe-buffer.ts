@@ -4,7 +4,7 @@ import type { BodyMemory } from '../body-memory';
 import type { WriteOptions } from '../data-path';
 import type { Allocation, StripePool } from '../stripe-pool';
 
-/** The buffer that a streamed upload reuses for each stripe, and holds until it ends (B1). */
+/** The buffer that a streamed upload holds from start to end, and reuses for each stripe (B1). */
 export class StripeBuffer {
   readonly #pool: StripePool;
   readonly #sender: string | undefined;
@@ -40,8 +40,7 @@ export class StripeBuffer {
   }
 
   /**
-   * Double buffering: continues in new memory, and returns the old, which the caller must free.
-   * Returns null while memory is tight.
+   * Switches to a new buffer and returns the old one for the caller to free. Null if low on memory.
    */
   trySwap(): Allocation | null {
     const old = required(this.#current, 'stripe buffer');

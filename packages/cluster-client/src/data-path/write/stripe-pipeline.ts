@@ -26,7 +26,7 @@ export class StripePipeline {
   #stripeIndex = 0;
   #missingBytes: number;
   #sending: Promise<void> = Promise.resolve();
-  /** The push that waits for memory or for the network, if any. */
+  /** Set while incoming data has to wait for memory or for the network. */
   #waiting: Promise<void> | null = null;
 
   constructor(
@@ -52,7 +52,7 @@ export class StripePipeline {
   }
 
   push(chunk: Uint8Array): Promise<void> | undefined {
-    // Reject a decoder's late bytes after an abort: the buffer may already have a new owner.
+    // Reject bytes that arrive after an abort: another request may already use the buffer.
     if (this.#abort.signal.aborted) throw new StoreError('CANCELLED');
     const stripe = this.#stripe;
     if (stripe !== null && chunk.length < stripe.dataBytes - stripe.filledBytes) {

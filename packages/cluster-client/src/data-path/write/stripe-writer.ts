@@ -21,15 +21,15 @@ import type { ShardWriter } from '../../storage/storage-client';
 import type { DataPathContext } from '../data-path-context';
 
 /**
- * Minimum wait for the last shards once a blob can survive a zone loss. A write that took longer to
- * get there waits that long again, because shards abandoned under load add repairs to the load.
+ * Once enough shards are stored to survive a zone loss, a write waits for the rest as long as it
+ * has taken so far, but at least this long. Giving up sooner under load would add repair work.
  */
 const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
 /**
- * How long a streamed write waits for a node that is marked down (W3). Giving up its shard may
- * force the upload to copy all bytes written so far to another placement group.
+ * How long a streamed write waits for a node that is marked down (W3). Continuing without that node
+ * can be costly: all bytes written so far may have to be copied to another placement group.
  */
 const STREAM_STALL_TIMEOUT_MS = 3_000;
 /** A shard write that fails after idling this long is blamed on the client, not on the disk. */
@@ -41,10 +41,7 @@ const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INT
 /** The placement group chosen for a write, with the map used and the disks to avoid. */
 export interface ChosenGroup {
   readonly map: ClusterMap;
-  /**
-   * Whether the body's size calls for replication or erasure coding. `group` is of the other kind
-   * when the cluster has no placement group of this one.
-   */
+  /** Whether the body's size calls for replication or erasure coding. `group` may not match. */
   readonly kind: GroupKind;
   readonly group: PlacementGroup;
   isSuspect(diskId: DiskId): boolean;
@@ -61,7 +58,7 @@ export interface WrittenBlob {
 /** A blob that is readable but would not survive a zone loss, and so must not be committed. */
 export interface UnsafeBlob {
   readonly blob: BlobRef;
-  /** The placement group as written. A shard slot without a durable shard has an empty disk id. */
+  /** The blob's placement group, with an empty disk id for each shard that is not durable. */
   readonly group: PlacementGroup;
 }
 
@@ -183,7 +180,7 @@ export class StripeWriter {
   }
 
   /**
-   * Waits until the blob is zone-safe and then, for a limited time, for the remaining shards.
+   * Waits until enough shards are durable to survive a zone loss, then briefly for the rest.
    *
    * @returns the shards that are not durable on the disks where readers will look for them.
    * @throws StoreError QUORUM_NOT_REACHED
@@ -348,7 +345,7 @@ export class StripeWriter {
       }
       const downMs = (this.#downMs.get(shardIndex) ?? 0) + NODE_CHECK_INTERVAL_MS;
       this.#downMs.set(shardIndex, downMs);
-      // Time out sooner once the node has been down for long: each waiter holds an I/O buffer.
+      // Give up sooner on a node that has long been down: a blocked write ties up an I/O buffer.
       const timeoutMs =
         downMs < STREAM_STALL_TIMEOUT_MS ? STREAM_STALL_TIMEOUT_MS : STRAGGLER_WAIT_MS;
       const isStalled = (this.#waitedMs.get(shardIndex) ?? 0) >= timeoutMs;
@@ -398,8 +395,8 @@ export class StripeWriter {
 }
 
 /**
- * The I/O buffer size for the parity of a write of `shardBytes` per shard. Replicated blobs have no
- * parity but reserve a buffer too, because the buffer pool limits the writes queued at the disks.
+ * Returns the parity buffer size for a write of `shardBytes` per shard. Never 0, even without
+ * parity: having to wait for a buffer is what limits the number of writes queued at the disks.
  */
 export function parityBytes({ m }: PlacementGroup['profile'], shardBytes: number): number {
   return Math.max(1, m) * Math.max(1, shardBytes);

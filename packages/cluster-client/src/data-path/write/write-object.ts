@@ -10,8 +10,8 @@ import { chooseGroup, requireHealthyGroup } from './choose-group';
 import { writeStreamed } from './streamed-write';
 
 /**
- * Bodies of up to this many stripes stay in memory until they are safe, so that a failed write can
- * be repeated. While memory is tight, only bodies of one stripe do.
+ * Bodies of up to this many stripes stay in memory until they are durable, so that a failed write
+ * can be retried. While memory is tight, the limit is one stripe.
  */
 const BUFFERED_STRIPES = 2;
 
@@ -28,7 +28,7 @@ export async function writeObject(
   const { sizeBytes, nominalBytes = sizeBytes } = options;
   const bodyDigests = await BodyDigests.open(options.digests, sizeBytes);
   if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
-    // The strict policy covers inline bodies too: metadata also loses replicas in an outage.
+    // `strict` refuses writes at reduced redundancy, and an outage reduces that of metadata too.
     if (options.outagePolicy === 'strict') requireHealthyGroup(context.view.map(), 'erasure');
     const inline = Buffer.allocUnsafe(sizeBytes);
     await readExactly(source, inline, bodyDigests);

@@ -24,7 +24,7 @@ export const awsSchema = z
 const REFUSALS: ReadonlyMap<string, StoreErrorCode> = new Map([
   ['NotFoundException', 'KMS_KEY_NOT_FOUND'],
   ['DisabledException', 'KMS_KEY_DISABLED'],
-  // Revoked access counts as a disabled key. local-kms also returns this for a disabled key.
+  // Revoked access counts as a disabled key.
   ['AccessDeniedException', 'KMS_KEY_DISABLED'],
   ['KMSInvalidStateException', 'KMS_KEY_PENDING_DELETION'],
   ['InvalidCiphertextException', 'DECRYPTION_FAILED'],

@@ -23,7 +23,7 @@ export class CryptokiError extends Error {
 
 export type Cryptoki = Awaited<ReturnType<typeof loadCryptoki>>;
 
-/** Loads a PKCS#11 module. `call` runs `C_<name>` in the thread pool; arrays receive outputs. */
+/** Loads a PKCS#11 module. Its functions run in the thread pool. */
 export async function loadCryptoki(path: string) {
   const { load, struct, pointer, inout, sizeof } = await import('koffi');
   const library = load(path);

@@ -25,7 +25,7 @@ const [KEY_BYTES, IV_BYTES, TAG_BYTES] = [32, 12, 16];
 const [SLOTS_MAX, TOKEN_INFO_BYTES, LABEL_BYTES] = [256, 512, 32];
 const WAITING_MAX = 256;
 
-/** Drivers by module path. A module's state is process-wide, so all roles share its driver. */
+/** One driver per PKCS#11 library path, because a library's state is process-wide. */
 const drivers = new Map<string, KeyDriver>();
 
 /** Wraps data keys with AES keys in a hardware security module. A key's name is its label. */
@@ -72,7 +72,7 @@ class Pkcs11Driver implements KeyDriver {
       const isNew = this.#session === undefined;
       const session = (this.#session ??= await logIn(call, this.#config));
       const key = await findKey(call, session, label);
-      // A reused session also finds no key if its token was unplugged, so trust only a new one.
+      // An old session finds nothing after an HSM disconnect; only a new one proves a key absent.
       if (key === null)
         throw isNew ? keyNotFound(label) : new Error(`no key ${label} in this session`);
       const parameter = {
@@ -92,7 +92,7 @@ class Pkcs11Driver implements KeyDriver {
         key,
       );
       await call(action, session, input, input.length, output, length).catch((error: unknown) => {
-        // SoftHSM reports a wrong tag as a general error.
+        // SoftHSM reports a GCM authentication failure as GENERAL_ERROR.
         const isWrong =
           action === 'Decrypt' && hasResult(error, [CKR.GENERAL_ERROR, CKR.ENCRYPTED_DATA_INVALID]);
         throw isWrong ? new StoreError('DECRYPTION_FAILED', {}, error) : error;

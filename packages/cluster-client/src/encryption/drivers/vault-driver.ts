@@ -18,8 +18,8 @@ export const vaultSchema = z.strictObject({
 const REDIRECTS_MAX = 5;
 
 /**
- * The transit engine of HashiCorp Vault and OpenBao. It never calls `encrypt`, which would create
- * a key for a mistyped name.
+ * A key driver for the transit engine of HashiCorp Vault and OpenBao. It gets wrapped keys from the
+ * `datakey` endpoint, because `encrypt` would silently create a key for a mistyped name.
  *
  * @see https://developer.hashicorp.com/vault/api-docs/secret/transit
  */

@@ -51,7 +51,7 @@ export class LinkPipe {
     to.on('close', () => this.#cancelTimer?.());
   }
 
-  /** Delivers all data that is due. Call it also after a change of the rule. */
+  /** Delivers all data whose delay has passed. Call it also when a cut link is restored. */
   deliver(): void {
     const { clock, to, from, rule } = this.#options;
     this.#cancelTimer?.();

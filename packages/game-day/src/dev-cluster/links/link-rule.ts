@@ -58,7 +58,7 @@ export class LinkRules {
   #rules: readonly ScopedRule[] = [];
   readonly #listeners = new Set<() => void>();
 
-  /** Replaces the rule between the same two zones or nodes. A healthy rule just removes it. */
+  /** Sets the network faults between two zones or nodes. A rule without faults clears them. */
   set(scoped: ScopedRule): void {
     const { from, to, rule } = scoped;
     const others = this.#rules.filter((each) => each.from !== from || each.to !== to);

@@ -31,7 +31,7 @@ const NODES_MAX = 250;
 const NODE_DEVICE = 'eth0';
 const LAUNCHER_NAMESPACE = /^azimuth-(\d+)-/;
 
-/** Assigns each node a namespace and an address in subnet `network`, from 0 to `NETWORKS` - 1. */
+/** Assigns each node a network namespace, and an address in the subnet numbered `owner.network`. */
 export function layOutNetns(
   nodes: readonly DevNode[],
   owner: { readonly pid: number; readonly region: string; readonly network: number },

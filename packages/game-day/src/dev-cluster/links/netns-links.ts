@@ -115,7 +115,7 @@ export class NetnsLinks extends RegionLinks {
     const script = shapingScript(this.#layout, nodeId, this.rules);
     const before = this.#shaping.get(nodeId) ?? '';
     if (script === before) return;
-    // The kernel may have applied the previous script only partly.
+    // Ignore errors in removing the old rules: the kernel may have applied them only partly.
     if (before !== '') await this.#run(tc, UNSHAPED_SCRIPT).catch(() => undefined);
     this.#shaping.set(nodeId, script);
     if (script !== '') await this.#run(tc, script);
@@ -143,7 +143,7 @@ export async function tryNetns(runTool: RunTool, launcherPid: number): Promise<N
   }
 }
 
-/** Removes the namespaces of killed launchers. */
+/** Removes the network namespaces that killed `azimuth dev` processes left behind. */
 export async function removeAbandonedNetns(
   runTool: RunTool,
   isAlive: (launcherPid: number) => boolean,

@@ -10,15 +10,15 @@ import type { RegionLinks } from './region-links';
 export const LINK_KINDS = ['auto', 'proxy', 'netns'] as const;
 export type LinkKind = (typeof LINK_KINDS)[number];
 
-/** The links that this machine supports for the requested kind. */
+/** How network faults are injected: not at all, by proxies, or by network namespaces. */
 export type LinkChoice =
   | { readonly kind: 'none' }
   | { readonly kind: 'proxy'; readonly because: string }
   | { readonly kind: 'netns'; readonly canDelay: boolean };
 
 /**
- * Chooses the kind of links. `auto` selects network namespaces if they support everything that
- * proxies do, and proxies otherwise.
+ * Chooses how to inject network faults between local processes. `auto` selects network namespaces
+ * if they work here and can delay packets, and proxies otherwise.
  *
  * @throws StoreError UNAVAILABLE when `netns` was requested but the machine does not support it.
  */
@@ -42,7 +42,7 @@ export async function chooseLinks(
 
 export type LinksOptions = ProxyLinksOptions & Omit<NetnsLinksOptions, 'canDelay'>;
 
-/** Opens the chosen kind of links. Returns null for direct links, which take no faults. */
+/** Sets up the proxies or network namespaces that inject network faults. Null for `none`. */
 export async function openLinks(
   choice: LinkChoice,
   options: LinksOptions,

@@ -22,7 +22,7 @@ export abstract class RegionLinks {
   addressMapOf?(nodeId: string): Readonly<Record<string, string>> | undefined;
   /** The command prefix that starts the process of a node. */
   commandPrefixOf?(nodeId: string): readonly string[];
-  /** Brings changed rules into effect, for links that do not read them by themselves. */
+  /** Applies changed network fault rules. Not needed if a subclass reads the rules on each use. */
   protected apply?(): Promise<void>;
   /** Releases the links' proxies or namespaces. Idempotent. */
   abstract close(): Promise<void> | void;

@@ -1,10 +1,7 @@
 import { Buffer } from 'node:buffer';
 
 const BUFFER_BYTES = 64 * 1024;
-/**
- * Size of the pooled buffers for reading uploads from sockets. Large reads are cheaper, because
- * each read has a fixed cost and splits a signed chunk.
- */
+/** Size of the pooled buffers for reading uploads. Large, as each socket read has a fixed cost. */
 const LARGE_BUFFER_BYTES = 256 * 1024;
 const LARGE_BUFFERS_MAX = 32;
 

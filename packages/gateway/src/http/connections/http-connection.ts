@@ -22,7 +22,7 @@ const STREAM_BUFFER_BYTES = 64 * 1024;
 /** Interval between `100 Continue` liveness probes on a half-closed connection. */
 const PROBE_INTERVAL_MS = 500;
 
-/** One buffer serves every connection, because heads are copied out before the next read. */
+/** All connections share this buffer: its bytes are copied out before the next read. */
 const headBuffer = Buffer.allocUnsafeSlow(HEAD_BUFFER_BYTES);
 
 /**
@@ -98,8 +98,7 @@ export class WireConnection {
   #cancelProbe = (): void => undefined;
 
   /**
-   * @param accepted the socket whose handle this connection takes over; destroying either destroys
-   *   both. A `TLSSocket` keeps its handle, but is detached from its parser.
+   * @param accepted the socket to take over. Destroying it or this connection destroys both.
    * @param begun bytes already read from the socket.
    */
   constructor(accepted: Socket, options: WireOptions, begun?: Buffer) {
@@ -134,7 +133,7 @@ export class WireConnection {
     if (begun !== undefined) http.deliver(begun);
   }
 
-  /** Closes the connection if it is idle without an HTTP parser, as it is after a large upload. */
+  /** Closes the connection if it is between requests and detached from Node's HTTP server. */
   closeIfIdle(): void {
     if (this.#phase.kind === 'idle') this.#socket.destroy();
   }
@@ -155,9 +154,9 @@ export class WireConnection {
   }
 
   /**
-   * Feeds a new parser a request that was rejected for raw UTF-8 in its URL, now percent-encoded.
+   * Retries a request with a new HTTP parser, after the raw UTF-8 in its URL was percent-encoded.
    *
-   * @param last the last unsent response, which the request waits for.
+   * @param last an earlier request's response, which must be sent first.
    */
   reparse(http: HttpConnection, request: Buffer, last: ServerResponse | null): void {
     const begin = (): void => {
@@ -174,9 +173,9 @@ export class WireConnection {
     }
   }
 
-  /** Registers a new request's body as a candidate for bypassing the HTTP parser. */
+  /** Registers a request body that may be read straight from the socket, without Node's parser. */
   announce(body: WireBody): void {
-    // No parser bypass for TLS, which decrypts into its own buffers.
+    // A TLS socket cannot be read directly: it decrypts into its own buffers.
     if (!isTlsSocket(this.#socket)) this.#candidate = body;
   }
 
@@ -256,14 +255,14 @@ export class WireConnection {
   }
 
   /**
-   * Routes the pending request body around the HTTP parser. Returns whether to keep reading, or
-   * null if no body qualifies. Call only right after a socket read, as it switches the read buffer.
+   * Tries to read the rest of the request body without Node's HTTP parser. Returns null if it
+   * cannot, else whether to keep reading. Swaps the read buffer, so call only right after a read.
    */
   #bypassParser(): boolean | null {
     const body = this.#candidate;
     if (body === null || this.#phase.kind !== 'http') return null;
     const { http } = this.#phase;
-    // The parser must consume its buffered bytes before a body bypasses it (invariant H1).
+    // Read the body straight from the socket only once the HTTP parser has drained its input (H1).
     if (http.readableLength > 0) return null;
     this.#candidate = null;
     if (!body.bypassParser()) return null;
@@ -287,14 +286,14 @@ export class WireConnection {
         return;
       }
       if (phase.kind === 'held') {
-        // Hide the client's FIN from the parser: it missed the body, and would report it truncated.
+        // Hide the FIN from the HTTP parser: the body bypassed it, so it would report truncation.
         phase.isHalfClosed = true;
         this.#probe(http);
         return;
       }
       if (http.hasCompleteRequest) this.#probe(http);
       http.push(null);
-      // Node paused `http` for the unread body. It buffers nothing, so resume it to emit `end`.
+      // Node has paused `http`, and a paused stream does not emit `end`.
       if (phase.kind === 'body') http.resume();
     });
   }
@@ -423,7 +422,7 @@ export class HttpConnection extends Duplex {
   deliver(bytes: Buffer): boolean {
     if (this.readableFlowing !== true || this.readableLength > 0) return this.push(bytes);
     this.emit('data', bytes);
-    // Until the request head is complete, keep its bytes so that `repair` can reparse them.
+    // Keep an incomplete request head, to escape and reparse it if its URL has raw UTF-8.
     if (this.#response === null) {
       this.#head = this.#head === null ? bytes : Buffer.concat([this.#head, bytes]);
     }
@@ -434,7 +433,8 @@ export class HttpConnection extends Duplex {
     this.wire.resumeReading();
   }
 
-  // Cork the real socket, but keep the cork count on this stream: `ServerResponse.end` resets it.
+  // Cork the real socket only once, however deeply calls nest. `ServerResponse.end` resets only
+  // this stream's cork count, so nested corks on the socket would never be undone.
 
   override cork(): void {
     if (this.writableCorked === 0) this.#socket.cork();
@@ -454,7 +454,7 @@ export class HttpConnection extends Duplex {
     const onWritten = typeof encoding === 'function' ? encoding : callback;
     const name = typeof encoding === 'string' ? encoding : undefined;
     if (this.writable && !this.#isRetired) return this.#socket.write(chunk, name, onWritten);
-    // The base class refuses the write with the usual error of a stream.
+    // This stream has closed, so let the base class raise the usual write error.
     return super.write(chunk, name ?? 'utf8', onWritten);
   }
 

@@ -9,9 +9,8 @@ const LARGE_WRITERS_MAX = 32;
 const largeWriters = new Set<Socket>();
 
 /**
- * Bounds the write buffers of all TLS connections. Each keeps a buffer of the size of its largest
- * write until it closes. Large writes cost less CPU, so the first connections may make them; the
- * others write one small piece at a time.
+ * Bounds TLS memory: a connection keeps a buffer as big as its largest write until it closes. So
+ * only `LARGE_WRITERS_MAX` connections may make large writes, which cost less CPU.
  */
 export function limitTlsWrites(socket: Socket & { encrypted?: boolean }, sink: ByteSink): ByteSink {
   if (socket.encrypted !== true || socket.destroyed || largeWriters.has(socket)) return sink;

@@ -32,9 +32,9 @@ export interface OpenConnection {
 
 /**
  * Tracks a gateway's connections and enforces their limits. At the limit, a new connection evicts
- * the longest-idle one of the address that has the most. So idle and Slowloris connections lock
- * nobody out, and a flood evicts only itself. A busy connection is evicted only for an address with
- * less than half as many. Otherwise the new connection is closed without a response.
+ * the longest-idle one of the address that has the most, so Slowloris attacks and floods lock
+ * nobody out. A busy connection is evicted only if its address has over twice as many as the
+ * newcomer's. If none can be evicted, the new connection is closed without a response.
  */
 export class OpenConnections {
   readonly bodyBuffers = new BodyBuffers();
@@ -78,7 +78,6 @@ export class OpenConnections {
     await Promise.all(Array.from(this.#byPeer.values(), closeOf));
   }
 
-  /** Closes the connections that have no pending response. */
   closeIdle(): void {
     for (const { socket } of this.#idle) socket.destroy();
   }

@@ -2,7 +2,6 @@ import { Buffer } from 'node:buffer';
 
 export interface ParserError extends Error {
   readonly code?: string;
-  /** The last bytes that the parser received. */
   readonly rawPacket?: Buffer;
   /** Offset of the invalid byte in `rawPacket`. */
   readonly bytesParsed?: number;
@@ -11,8 +10,8 @@ export interface ParserError extends Error {
 const LINE_FEED = 0x0a;
 const RAW_BYTES = /[\u0080-\u00ff]/g;
 /**
- * Matches the start of a request line, up to the invalid byte in its target. It is not anchored to
- * a line start, since a body may precede it. No other method that Node knows ends in one of these.
+ * Matches a request line that is cut off within its URL. It is not anchored at the start, since the
+ * previous request's body may precede it. That is safe: no other HTTP method ends in these names.
  */
 const BEGINNING = /(?:GET|HEAD|PUT|POST|DELETE|OPTIONS) +[^ ]*$/;
 

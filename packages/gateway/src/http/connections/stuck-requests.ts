@@ -10,9 +10,8 @@ const RESPONSIVE_MS_MIN = 1_000;
 
 /**
  * Periodically fails requests that are stuck on unreachable metadata, until the returned function
- * is called. An overloaded gateway cannot tell an unresponsive leader from unread responses, nor a
- * stuck request from a queued one. So it fails none until its timers have been punctual, with CPU
- * to spare, for a while. A gateway that is really partitioned soon runs out of work.
+ * is called. Overload also makes requests look stuck, so none is failed until the event loop has
+ * kept up for a while. This cannot hide a real partition, in which the gateway soon goes idle.
  *
  * The first stuck request of an outage also closes the idle connections. Otherwise a client would
  * time out on each of its pooled connections in turn (P3).
@@ -38,7 +37,7 @@ export function keepEndingStuckRequests(
     for (const server of servers) server.closeIdle();
   };
   const wait = (): void => {
-    // With no requests in flight, save wakeups by waiting for the shared tick of periodic timers.
+    // When idle, fire together with the process's other periodic timers, to save CPU wakeups.
     const delayMs = pipeline.requestsInFlight > 0 ? INTERVAL_MS : untilBeatMs(clock);
     const dueMs = clock.monotonicMs() + delayMs;
     cancel = clock.schedule(delayMs, () => {

@@ -4,7 +4,6 @@ import type { IncomingMessage } from 'node:http';
 
 import { assert } from '@azimuth/common';
 
-/** The members of Node's IncomingMessage that are used here. */
 type ParsedStream = Pick<
   IncomingMessage,
   'on' | 'off' | 'pause' | 'resume' | 'read' | 'readableLength' | 'complete' | 'destroyed'
@@ -69,13 +68,13 @@ export class WireBody extends EventEmitter {
     }
     this.#isInParser = false;
     parsed.off('data', this.#onParsed);
-    // A paused stream returns all its bytes in one read.
+    // Pause first, so that a single `read` returns all buffered bytes.
     parsed.pause();
     this.#pending = parsed.read() as Buffer | null;
     return true;
   }
 
-  /** Receives bytes from the socket. They are copied if the body is paused. */
+  /** Emits bytes from the socket as body data, or buffers them while the body is paused. */
   take(bytes: Buffer): void {
     if (this.isFlowing) this.#emitBytes(bytes);
     else this.#pending = Buffer.concat([this.#pending ?? NO_BYTES, bytes]);

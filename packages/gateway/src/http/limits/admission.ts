@@ -1,4 +1,4 @@
-/** Admission control: how senders share a gateway. See docs/operations/rate-limits.md. */
+/** Admission control: how clients share a gateway. See docs/operations/rate-limits.md. */
 import type { DataPath } from '@azimuth/cluster-client';
 import {
   accountOf,
@@ -31,7 +31,7 @@ const ACCOUNT_SHARE_MAX = 7 / 8;
 /** Extra request permits for the control plane, as a fraction of `requestsInFlightMax`. */
 const CONTROL_PART = 1 / 4;
 const CONTROL_REQUESTS_MIN = 16;
-/** How many unauthenticated bodies are read at a time. Each may hold 1 MiB of a form. */
+/** Limit on bodies being read before authentication, such as POST forms. Each may take 1 MiB. */
 const AWAITED_BODIES_MAX = 128;
 const AWAITED_BODY_MS_MAX = 20_000;
 /** How many requests run concurrently while the gateway's thread is congested. */
@@ -41,11 +41,11 @@ const CPU_SHARE_MAX = 1 / 4;
 const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
 /** How long a request counts against the CPU concurrency limit. A slower one is not CPU-bound. */
 const CPU_PERMIT_MS_MAX = 5_000;
-/** Larger writes release their CPU permit early, because they mostly wait for the client. */
+/** Larger uploads mostly wait for the client, so their transfer does not count as CPU-bound. */
 const SHORT_WRITE_BYTES_MAX = 128 * 1024;
 /** Smaller reads bypass the download concurrency limit: they use less memory than their socket. */
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
-/** Bytes that a transfer moves between yields to other accounts. TLS delivers 16 KiB chunks. */
+/** Bytes that an upload or download moves before it yields the CPU to other accounts. */
 const BYTES_PER_STEP = 48 * 1024;
 /** Body size above which a request yields the CPU to other clients before parsing it. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
@@ -67,7 +67,7 @@ function shareOf(sender: string): number {
   return sender.startsWith(ANONYMOUS_SENDER) ? ANONYMOUS_SHARE_MAX : ACCOUNT_SHARE_MAX;
 }
 
-/** The gateway-wide concurrency limits, shared fairly among senders. */
+/** The gateway-wide concurrency limits, shared fairly among accounts and their access keys. */
 export class AdmissionControl {
   readonly options: AdmissionOptions;
   /** Permits for in-flight S3 and website requests. */
@@ -79,8 +79,8 @@ export class AdmissionControl {
   /** Limits running requests while accounts compete for CPU. Only admitted requests queue here. */
   readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
-   * Bounds the bodies being read without an authenticated sender: POST forms, IAM and STS requests,
-   * whose signatures need the body, and rejected bodies being drained.
+   * Limits how many unauthenticated request bodies are read at once. POST forms, IAM and STS need
+   * the body to check the signature, and a rejected request's body must be drained.
    */
   readonly #awaitedBodies: Record<Plane, PreAuthQueue>;
 
@@ -109,7 +109,7 @@ export class AdmissionControl {
     this.#awaitedBodies = { data: new PreAuthQueue(limits), control: new PreAuthQueue(limits) };
   }
 
-  /** Yields to other accounts between one account's transfer chunks or metadata calls. */
+  /** Await this before each data chunk or metadata call, so that accounts take turns. */
   takeStep(kind: 'chunk' | 'call', sender: string): Promise<void> | undefined {
     return this.scheduler.step(`${kind} ${accountOf(sender)}`);
   }
@@ -163,7 +163,7 @@ export class AdmissionTicket {
     return this.#releaseDownload !== null && this.#admission.downloads.hasWaiting(this.sender);
   }
 
-  /** Bounds the wait for a body that must be read before its sender can be authenticated. */
+  /** Starts the timeout for a request body that must be read before authentication. */
   awaitSender(body: IncomingBody, address: string, plane: Plane = 'data'): void {
     this.#endWait = this.#admission.awaitBody(body, address, plane);
   }
@@ -185,8 +185,8 @@ export class AdmissionTicket {
   }
 
   /**
-   * Charges an authorized request to its bucket's rate limits. Anonymous requests share permits per
-   * bucket owner, so that a flood of one public bucket cannot starve those of other accounts.
+   * Charges an authorized request to its bucket's rate limits. Concurrent anonymous requests are
+   * limited per bucket owner, so that a flood on one public bucket cannot starve other accounts.
    *
    * @throws StoreError OVERLOADED
    */
@@ -197,8 +197,8 @@ export class AdmissionTicket {
   }
 
   /**
-   * Waits for a permit to run while accounts compete for the CPU. A listing always needs one: it
-   * would otherwise queue at a metadata node, time out, be resent and lengthen that queue.
+   * Waits for a CPU permit if accounts compete for the CPU. Listings always need one, which caps
+   * their concurrency: too many would time out at the metadata nodes and cause a retry storm.
    *
    * @throws StoreError CANCELLED
    */
@@ -279,7 +279,7 @@ export class AdmissionTicket {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    // Yield between metadata calls: a request may make a thousand, and outlast its CPU permit.
+    // Under load, let other clients run between metadata calls: one request may make a thousand.
     const step = (): Promise<void> | undefined =>
       this.#admission.options.congestion.isContended()
         ? this.#admission.takeStep('call', this.sender)
@@ -289,8 +289,8 @@ export class AdmissionTicket {
   }
 
   /**
-   * Returns the memory wait timeout. Only a request's first transfer has one, so that overload
-   * never fails a request midway.
+   * Returns the timeout for waiting for buffer memory. Only a request's first read or write of
+   * object data has one, so that overload never fails a request midway.
    */
   #beginTransfer(): QueueTimeout | undefined {
     if (this.#hasTransferred) return undefined;

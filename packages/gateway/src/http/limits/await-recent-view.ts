@@ -3,13 +3,13 @@ import type { ClusterView } from '@azimuth/cluster-client';
 import type { Clock, ThreadLoad } from '@azimuth/common';
 
 const WAIT_MS_MAX = 30_000;
-/** Poll interval for the cluster view's age. A refresh without changes emits no event. */
+/** How often a delayed request checks whether the cluster view has been refreshed. */
 const POLL_MS = 250;
 
 /**
- * Delays a new request while the gateway is saturated and its cluster view is stale. Load is then
- * the likely cause, and a write authorized by a stale view would be rejected. A gateway that is
- * really partitioned runs out of work, which ends the wait.
+ * Delays a new request while the gateway is saturated and its cluster view is stale. Overload has
+ * probably delayed the refresh, and writes would be rejected until it arrives. If the cause is a
+ * network partition instead, the wait ends as soon as the gateway is no longer busy.
  *
  * @returns undefined when there is no need to wait
  */

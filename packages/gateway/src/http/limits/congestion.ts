@@ -5,10 +5,7 @@ const SAMPLE_MS = 200;
 /** How long a sender counts as active after its last request. */
 const ACTIVE_MS = 60_000;
 
-/**
- * Detects when senders compete for the gateway's thread. Only then are requests queued: a lone
- * sender, or I/O-bound senders, need full concurrency.
- */
+/** Detects when several clients compete for a CPU-bound gateway. Only then are requests queued. */
 export class Congestion {
   readonly load: ThreadLoad;
   readonly #clock: Clock;
@@ -21,7 +18,7 @@ export class Congestion {
     this.#clock = clock;
   }
 
-  /** Records a request from `sender`. Returns true if it must wait for a CPU permit. */
+  /** Records a request. True if it must queue, because several clients share a busy thread. */
   meets(sender: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (sender !== (this.#lastSender ?? sender)) this.#changedMs = nowMs;
@@ -29,7 +26,7 @@ export class Congestion {
     return this.isContended(nowMs);
   }
 
-  /** True when the thread is busy, and more than one sender is active. */
+  /** True when the thread is busy, and recent requests came from more than one client. */
   isContended(nowMs = this.#clock.monotonicMs()): boolean {
     return this.load.isBusy(nowMs) && nowMs - this.#changedMs < ACTIVE_MS;
   }

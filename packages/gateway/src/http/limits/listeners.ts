@@ -11,7 +11,7 @@ export interface Listener {
   /** The client identity whose account this event stream counts against. */
   readonly sender: string;
   readonly abort: AbortController;
-  /** Re-authorizes the listener's request, and rejects if it would now be denied. */
+  /** Re-authorizes the request that opened this event stream. Rejects if it is now denied. */
   readonly requireAccess: () => Promise<void>;
 }
 
@@ -59,7 +59,7 @@ export class Listeners {
     };
     let stop = (): void => undefined;
     try {
-      // Race the write against shutdown, which must not wait for the client or for metadata.
+      // Stop at once on shutdown, even if `write` is blocked on the client or a metadata query.
       await new Promise<void>((resolve, reject) => {
         stop = () => {
           abort.abort(signal.reason);

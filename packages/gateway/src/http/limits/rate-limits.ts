@@ -3,13 +3,14 @@
  *
  * L1 A request counts for the account that signed it, for its bucket, and for the owner of that
  *    bucket. So an account cannot evade its limit through a public bucket.
- * L2 Others take only tokens that the owner leaves: other accounts stop at a third of the burst,
- *    and anonymous senders at two thirds. So nobody can use up the budget of another account.
+ * L2 Other accounts must leave an owner's token bucket a third full, and anonymous senders two
+ *    thirds. So nobody can use up the budget of another account.
  * L3 Bytes count while they flow, never by a length that a client announces.
- * L4 The workers that use a budget divide it. Others never make the share of the owner smaller.
- * L5 The control plane has separate budgets of the same size, so that a key that exhausts the limit
- *    of its account can still be revoked. There, a user or role that was just rejected leaves a
- *    third of the burst to the others.
+ * L4 A limit is split among the worker processes that use it. For the owner's requests, only the
+ *    processes that serve the owner count, so other senders cannot shrink its share.
+ * L5 The control plane has separate budgets of the same size, so that an access key that exhausts
+ *    its account's limit can still be revoked. There, a user or role that was just throttled must
+ *    leave the token bucket a third full, for the account's other users.
  */
 import type { Documents } from '@azimuth/cluster-client';
 import { accountOf, Demand, StoreError, TokenBucket } from '@azimuth/common';
@@ -22,20 +23,23 @@ import type { RateLimit } from '@azimuth/s3-protocol';
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 
-/** Rate limit tokens, in ms of refill, that each sender class leaves for higher classes (L2). */
+/**
+ * Tokens that each kind of sender must leave in an account's token bucket, so that strangers cannot
+ * starve the owner (L2). 1,000 stands for one second's worth of tokens.
+ */
 const RESERVE_MS = { owner: 0, foreign: 333, anonymous: 667 } as const;
 /**
- * How far, in ms of refill, an account's running transfers may overdraw its own bandwidth limit.
- * New requests are rejected while it is overdrawn.
+ * Running transfers may overdraw their account's token bucket by this many milliseconds' worth of
+ * bandwidth. New requests are rejected while it is overdrawn.
  */
 const DEBT_MS_MAX = 1_000;
 /**
- * Most bandwidth tokens taken at once, in ms of refill. Otherwise one large chunk could use up the
- * tokens that are reserved for the bucket's owner.
+ * A transfer takes at most this many milliseconds' worth of its bandwidth limit at once. Otherwise
+ * one large chunk from another account could use up the share reserved for the bucket's owner.
  */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
-/** How long a rate-limited user's control plane calls rank below other users' calls (L5). */
+/** How long a throttled user must leave part of the control plane rate limit to others (L5). */
 const PENALTY_MS = 1_000;
 
 interface Budget {
@@ -47,7 +51,7 @@ interface Budget {
   readonly bytes: TokenBucket;
 }
 
-/** The rate limits that a request counts against, each with its sender's `RESERVE_MS`. */
+/** A request's rate limits, each with the tokens (in ms of refill) that it must leave to others. */
 export type Charges = Map<Budget, number>;
 
 export interface RateLimitsOptions {
@@ -115,7 +119,7 @@ export class RateLimits {
 
   #charge(budgets: readonly Budget[], reserveMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    // Claim this worker's share of each rate before checking it, so rejected requests count too.
+    // Each limit is split among the workers that use it. Count as one even if we reject below.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
       if (budget.requests.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');

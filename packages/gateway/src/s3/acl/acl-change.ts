@@ -13,16 +13,16 @@ import { requireNotBlocked } from './object-acl';
 /** Size limit of an ACL document: enough for 100 grants with e-mails and display names. */
 export const ACL_BYTES_MAX = 64 * 1024;
 
-/** Makes the requested ACL for an owner, because canned ACLs and documents depend on the owner. */
+/** Builds the ACL that a request asks for, given the owner of the bucket or object. */
 export type AclFor = (owner: string) => AccessControlList;
 
 /**
- * Reads the ACL of PutBucketAcl or PutObjectAcl, from the headers or from a document.
+ * Reads the ACL of PutBucketAcl or PutObjectAcl, from the headers or from the XML body.
  *
- * @returns a function that throws S3Error AccessControlListNotSupported (P-8), AccessDenied (P-5),
- *   and the errors of the document.
- * @throws S3Error UnexpectedContent when both are present, MissingSecurityHeader when none is, and
- *   the errors of the headers.
+ * @returns a function that builds the ACL for an owner. It throws S3Error
+ *   AccessControlListNotSupported (P-8), AccessDenied (P-5), or an error for an invalid body.
+ * @throws S3Error UnexpectedContent when both are present, MissingSecurityHeader when none is, or
+ *   an error for an invalid header.
  */
 export async function readRequestedAcl(
   request: S3Request,

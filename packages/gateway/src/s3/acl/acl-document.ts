@@ -56,7 +56,8 @@ export function parseAclDocument(
   if ((textAt(root, 'Owner', 'ID') ?? owner) !== owner) throw new S3Error('AccessDenied');
   return {
     grants: grants.map(({ naming, value, permission }) => ({
-      // Skip the lookup for the owner, so that an ACL round-trips even if its account was deleted.
+      // Do not require the owner's account to exist, so that the ACL round-trips after its
+      // deletion.
       grantee:
         naming === 'id' && value === owner
           ? { type: 'canonical-user', canonicalId: owner }

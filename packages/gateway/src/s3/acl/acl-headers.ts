@@ -9,7 +9,6 @@ import type { GranteeNaming } from './grantee';
 
 export const GRANTS_MAX = 100;
 
-/** The ACL requested in headers: a canned ACL or explicit grants. */
 export type RequestedAcl =
   | { readonly kind: 'canned'; readonly name: CannedAcl }
   | { readonly kind: 'grants'; readonly grants: readonly Grant[] };
@@ -60,7 +59,7 @@ export function grantsOf(requested: RequestedAcl, owners: AclOwners): AccessCont
     : { grants: requested.grants };
 }
 
-/** Matches one grantee in an `x-amz-grant-*` header, such as `id="…"`. Sticky, for one pass. */
+/** Matches one grantee in an `x-amz-grant-*` header, such as `id="…"`. */
 const GRANTEE = /[ \t]*(id|uri|emailAddress)=(?:"([^"]*)"|([^",]*))[ \t]*(?:,|$)/iy;
 
 const NAMINGS = ['id', 'uri', 'emailAddress'] as const;

@@ -62,7 +62,7 @@ async function requireCreation(
   if (tags !== null) await access.require('s3:TagResource', target, conditions);
 }
 
-/** Handles CreateBucket for an existing bucket: as on AWS, its owner may succeed in us-east-1. */
+/** Handles CreateBucket for a bucket that already exists. */
 async function acceptExisting(
   name: string,
   tags: ObjectTags | null,

@@ -70,8 +70,8 @@ async function fenceBucket(
 }
 
 /**
- * Rolls back a bucket deletion: clears the deletion mark, then lifts the bucket's write fences. The
- * order matters: a concurrent DeleteBucket with the same mark may have found the bucket empty, and
+ * Rolls back the bucket deletion attempt `mark`: first cancels it, then unblocks writes. The order
+ * matters: a concurrent DeleteBucket that shares the attempt may have found the bucket empty, and
  * must not be able to remove it once writes resume.
  */
 async function rollBack(
@@ -84,7 +84,7 @@ async function rollBack(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
-/** True if the bucket has a recovery window with no versions in it. Call after fencing writes. */
+/** True if the bucket retains deleted versions for recovery, but has none. Block writes first. */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
   const { settings } = context.view.map();
   if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)
@@ -127,11 +127,11 @@ async function markDeleting(
   }
 }
 
-/** Aborts a fenced bucket's multipart uploads, which do not prevent its deletion. */
+/** Aborts all multipart uploads of a bucket that is being deleted and already rejects writes. */
 async function abortUploads(bucket: BucketRecord, context: OperationContext): Promise<void> {
   const { bucketId } = bucket;
   await inEachGroup(context, async (group) => {
-    // Each page is aborted before the next query, so every query reads the first page.
+    // No cursor is needed: aborted uploads disappear from the listing.
     const args = { bucketId, prefix: '', after: null, limit: UPLOADS_PAGE_LENGTH };
     let isTruncated = true;
     while (isTruncated) {

@@ -79,7 +79,7 @@ function parseBucketsMax(query: Query): number {
   return count;
 }
 
-/** The buckets of the caller's account. Reads as many pages of all buckets as needed. */
+/** Returns one page of the caller's buckets, by filtering the cluster's bucket list. */
 async function ownBuckets(
   start: {
     readonly after: string | null;

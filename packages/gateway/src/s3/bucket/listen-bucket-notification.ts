@@ -10,7 +10,7 @@ import type { S3Request } from '../request';
 /** Longest interval between pings, which also detect disconnects and revoked access. */
 const PING_SECONDS_MAX = 10;
 const PING = '{"Records":null}\n';
-/** Event types that are accepted, for `mc mirror --watch`, but never sent. MinIO does the same. */
+/** `mc mirror --watch` subscribes to these. Like MinIO, we accept them but never send them. */
 const BUCKET_EVENTS = ['s3:BucketCreated:*', 's3:BucketRemoved:*'];
 
 /**

@@ -188,7 +188,6 @@ export function checksumMismatch(algorithm: ChecksumAlgorithm): S3Error {
   return new S3Error('BadDigest', {}, { message });
 }
 
-/** `x-amz-checksum-algorithm`; null when it is absent or empty. */
 function parseChecksumAlgorithm(headers: Headers): ChecksumAlgorithm | null {
   const text = headers.get('x-amz-checksum-algorithm') ?? '';
   if (text === '') return null;

@@ -32,9 +32,8 @@ export function parseDocument(document: Uint8Array, name: string, shape: Element
 }
 
 /**
- * Checks an element against a shape, at every depth (G-18).
- *
- * @throws S3Error MalformedXML when it does not match, NotImplemented.
+ * Validates an XML element and its descendants against the schema `shape` (G-18).
+ * @throws S3Error MalformedXML on a mismatch; NotImplemented for an unsupported element
  */
 export function requireShape(found: XmlElement, shape: ElementShape): void {
   if (shape.kind === 'unimplemented') throw unimplementedElement(found.name, shape.reason);
@@ -56,7 +55,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
   }
 }
 
-/** Renders an element that was checked against its shape, so all its names are known ones. */
+/** Renders a parsed element as XML. Its tag names must have been validated by `requireShape`. */
 export function renderElement({ name, children, text }: XmlElement): XmlFragment {
   return children.length === 0
     ? textElement(name, text)
@@ -101,7 +100,7 @@ export const TAG = elements({
 const TAGS_MAX = 10;
 export const CONFIGURATION_ID = required(text(/^[\w.-]{1,64}$/));
 
-/** The filter of a configuration: a prefix, a tag, one of `more`, or several of them in `And`. */
+/** Schema of an XML `Filter`: `Prefix`, `Tag`, an element from `more`, or an `And` of them. */
 export function filter(more: Members): ElementShape {
   const And = elements({ Prefix: ANY_TEXT, Tag: repeated(TAG, TAGS_MAX), ...more });
   return choice({ Prefix: ANY_TEXT, Tag: TAG, And, ...more });

@@ -34,7 +34,7 @@ interface IdentifiedKind {
   /** The root element of the list, as in the API reference. */
   readonly listRoot: string;
   readonly shape: ElementShape;
-  /** Checks rules that a shape cannot express. @throws S3Error */
+  /** Validates the document beyond its XML structure. @throws S3Error */
   readonly check?: (
     root: XmlElement,
     bucket: BucketRecord,

@@ -23,7 +23,7 @@ export type ConditionName =
 /** Parses the `If-*` headers. For a copy source, `prefix` is `x-amz-copy-source-`. */
 export function parseReadConditions(headers: Headers, prefix = '') {
   return {
-    // An empty If-Match fails a copy, as for any write. Reads ignore it: tensorstore sends one.
+    // An empty If-Match fails CopyObject, but GET and HEAD ignore it, as tensorstore sends one.
     ifMatch: (prefix === '' ? parseEntityTags : parseIfMatch)(headers.get(`${prefix}if-match`)),
     ifNoneMatch: parseEntityTags(headers.get(`${prefix}if-none-match`)),
     ifModifiedSinceMs: parseHttpDate(headers.get(`${prefix}if-modified-since`)),

@@ -116,7 +116,6 @@ function withoutAwsChunked(value: string): string {
   return kept.length === codings.length ? value : kept.join(',');
 }
 
-/** The storage class that the client named; null when it named none. */
 function parseStorageClass(headers: Headers): string | null {
   const storageClass = headers.get('x-amz-storage-class');
   if (storageClass === undefined) return null;

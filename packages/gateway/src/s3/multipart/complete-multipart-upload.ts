@@ -74,8 +74,8 @@ export const completeMultipartUpload: Operation = {
     const named = parseCompletion(document);
 
     const stored = await storedParts(location, named, request, context);
-    // A retry finds no upload. Skip its preconditions, which the object it created would fail
-    // (M-6).
+    // No upload may mean a retry after success. Skip the preconditions then, because the object
+    // that the first attempt created would fail them (M-6).
     if (stored !== null) {
       requireUploader(stored.upload, location, request);
       if (parseCustomerKey(request) !== null)
@@ -247,7 +247,7 @@ function requireNamedChecksum({ partNumber, checksum }: NamedPart, upload: Uploa
   }
 }
 
-/** Enforces the minimum size for all but the last part, which only completion identifies (M-2). */
+/** Enforces the minimum size of every part except the last (M-2). */
 function requireMinimumSizes(parts: readonly CompletedPart[]): void {
   for (const part of parts.slice(0, -1)) {
     if (part.sizeBytes >= PART_SIZE_BYTES_MIN) continue;
@@ -284,8 +284,8 @@ function repeatedDraft({ key, bucket }: ObjectLocation): VersionDraft {
 type Completed = IndexCommands['CompleteUpload']['result'];
 
 /**
- * Checks a retried completion's attribute headers against the created version, since the upload is
- * gone (M-18). Passes if that version has been deleted or replaced.
+ * For a retried completion, checks that headers such as tags match the version that the first
+ * attempt created (M-18). Passes if that version has been deleted or replaced.
  */
 async function requireAsCompleted(
   location: ObjectLocation,

@@ -14,8 +14,8 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
 /**
- * How many deterministic ids are tried for a replicated version's multipart upload before a random
- * one is used. An id is unusable for a day after its upload was completed or aborted.
+ * Replication derives upload ids from the version, so that a retry resumes the same upload. The id
+ * of an ended upload is blocked for a day, so this many are tried, and then a random one.
  */
 const ENDED_UPLOADS_MAX = 16;
 
@@ -60,8 +60,8 @@ function replicaUploadId(
   { versionId, sequence, lastModifiedMs, isRepair }: ReplicaOrigin,
   ended: number,
 ): string {
-  // Only an upload made by `verify --repair` may recreate a deleted replica (R-27). It gets its own
-  // id, so that it does not resume an ordinary upload.
+  // Hash `isRepair` too, so that `verify --repair` never resumes an ordinary upload: only an upload
+  // created as a repair may recreate a deleted replica (R-27).
   const name = [versionId, sequence, ended, isRepair].join(' ');
   return uploadIdFrom(lastModifiedMs, createHash('sha256').update(name).digest());
 }

@@ -89,8 +89,8 @@ async function findUploadWithPart(
   const found = await context.metadata.queryIndex(location.group, 'GetPart', args, { signal });
   if (found === null) return null;
   if (found.status === 'open') {
-    // Replication may upload an SSE-C object as one ciphertext cut into parts. Hide those parts,
-    // because they cannot be decrypted individually.
+    // Replication may upload an SSE-C object as one ciphertext cut into parts. Report such a part
+    // as not found, because it cannot be decrypted on its own.
     return openUpload(found.upload, found.upload.whole?.streams === undefined ? found.part : null);
   }
   const query = { versionId: found.versionId, withBody: true };
@@ -111,7 +111,7 @@ function openUpload(upload: UploadRecord, part: PartRecord | null): FoundUpload 
   return { isCompleted: false, head, body, part: part && { ...part, from: 0 } };
 }
 
-/** Authorizes GetPart on a completed or in-progress upload. @throws S3Error AccessDenied */
+/** Authorizes reading one part of a multipart upload. @throws S3Error AccessDenied */
 async function requirePartAccess(
   location: ObjectLocation,
   found: FoundUpload | null,

@@ -7,7 +7,7 @@ import type { S3Request } from '../request';
 import { requireOnlyRepeats } from './repeated-headers';
 
 /**
- * Stores a part for UploadPart or UploadPartCopy, after the checks of their headers.
+ * Validates the headers of an UploadPart or UploadPartCopy request, and stores the part.
  *
  * @throws S3Error as `requireOnlyRepeats`, `parseCustomerKey` and `storePart`
  */

@@ -8,7 +8,7 @@ import type { ListedPage } from '../object/list/list-page';
 import type { OperationContext } from '../operation';
 import type { S3Request } from '../request';
 
-/** Uploads per query in a delimited listing. Small, since one common prefix often hides them. */
+/** Uploads per query with a delimiter. Small, as many often collapse into one common prefix. */
 const ROLL_UP_PAGE_LENGTH = 50;
 
 export interface UploadPosition {

@@ -2,7 +2,7 @@
  * Matches a pattern against all S3 actions at once, in one step per character. Matching them one by
  * one, a policy with thousands of patterns would block the event loop for seconds.
  *
- * A bit vector has a bit for each position in each name and its end, then a guard bit.
+ * In the bit vectors, each action name takes one bit per character, an end bit and a separator bit.
  * @see Baeza-Yates and Gonnet, "A new approach to text searching" (Shift-And)
  */
 import { S3_ACTIONS } from './s3-actions';
@@ -10,12 +10,14 @@ import type { ActionScope } from './s3-actions';
 
 let bits: ReturnType<typeof bitsOfNames> | undefined;
 
-/** The resource scopes of the S3 actions that match a lower-case pattern; empty if none match. */
+/** The resource types (service, bucket, object) of the S3 actions matching a lower-case pattern. */
 export function scopesOf(pattern: string): readonly ActionScope[] {
   const { starts, guards, all, positions, ends } = (bits ??= bitsOfNames());
   let reached = starts;
   for (const character of pattern) {
-    // `*` matches any length: in each name, the subtraction sets all bits from the lowest set one.
+    // `reached` has a bit for each position in each action name. `*` can skip to any later
+    // position: subtracting from the guard bit above each name sets the bits after its first
+    // reached one.
     if (character === '*') reached = (reached | (guards - reached)) & all;
     else reached = (reached & (positions.get(character) ?? 0n)) << 1n;
   }

@@ -13,8 +13,8 @@ import type { PolicyPrincipal } from './policy-principal';
  * ARNs. So it still applies to a user who is renamed, and to nobody once the user is deleted, even
  * if another user gets the same name. The deleted user is then shown by the id.
  *
- * A declared trust policy keeps an ARN that no identity has yet. Such an ARN stands for the
- * identity that has the name now, until the file is applied again.
+ * Exception: a trust policy from the identities file may name an ARN that does not exist yet. That
+ * ARN is stored as is, and matches by name until the file is next applied.
  *
  * @see https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_elements_principal.html
  */
@@ -94,7 +94,7 @@ export function bindPrincipals(text: string, ids: Pick<PrincipalIds, 'idOf'>): s
   return replacePrincipals(text, (arn) => ids.idOf(arn));
 }
 
-/** Returns the policy as its author wrote it, with ARNs. Deleted identities keep their ids. */
+/** Converts a policy's principal ids back to ARNs. A deleted principal is shown by its id. */
 export function showPrincipals(text: string, ids: Pick<PrincipalIds, 'arnOf'>): string {
   return replacePrincipals(text, (id) => ids.arnOf(id));
 }

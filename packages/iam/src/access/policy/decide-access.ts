@@ -11,7 +11,7 @@ export interface AccessCase {
   /** Policies of the session. Each of them must allow the action. */
   readonly session: readonly PolicyDocument[];
   readonly bucketPolicy: PolicyDocument | null;
-  /** The ARN by which the bucket policy knows the target, if it predates a rename of the bucket. */
+  /** The resource's ARN under the bucket's former name, if the bucket policy still uses that. */
   readonly policyResource?: string | undefined;
   /** RestrictPublicBuckets is on, and the bucket's policy is public (P-5). */
   readonly isRestricted: boolean;
@@ -23,9 +23,9 @@ export interface AccessCase {
   readonly isBucketOwners: boolean;
   /** The caller initiated the target multipart upload, and so needs no policy for it (M-16). */
   readonly isInitiator: boolean;
-  /** Whether the caller gets access from an ACL, or because its account initiated the upload. */
+  /** Whom an ACL, or having initiated the upload, gives access: the caller, its account or none. */
   readonly grant: PrincipalMatch;
-  /** True unless the ACL withholds from the target's owner the permission for this action. */
+  /** False if the ACL of the bucket or object does not grant this action even to its owner. */
   readonly isOwnerGranted: boolean;
 }
 

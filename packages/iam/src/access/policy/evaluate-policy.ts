@@ -12,29 +12,29 @@ export interface PolicyQuery {
   readonly action: string;
   /** ARN of the target. '' for trust policies. Null asks whether any target could be allowed. */
   readonly resource: string | null;
-  /** The ARNs of the target under the former names of its bucket. They only restrict access. */
+  /** The target's ARNs under its bucket's former names. A match can deny access, never grant it. */
   readonly formerResources?: readonly string[] | undefined;
   readonly context: VariableSource;
   /** The names by which a policy may refer to the caller. Null for policies without principals. */
   readonly names: PrincipalNames | null;
-  /** Caches the statements that match caller and action, for queries on further resources. */
+  /** A cache of matching statements, shared by queries that differ only in their resource. */
   readonly known?: OpenStatements;
 }
 
 /**
- * The result of a policy. `allow-account` allows the action only to the caller's account, which
- * must allow it to the caller too. Identity policies return `allow`.
+ * The result of a policy. `allow-account` means that its Principal names the caller's account, not
+ * the caller, so one of the caller's identity policies must allow the action too.
  */
 export type PolicyVerdict = 'deny' | 'allow' | 'allow-account' | 'none';
 
-/** A statement that applies if its resource and its conditions about the target match. */
+/** A statement that matches the caller and action, with the checks still to run per resource. */
 interface OpenStatement {
   readonly verdict: Exclude<PolicyVerdict, 'none'>;
   readonly resource: PatternElement | null;
   readonly conditions: readonly Condition[];
 }
 
-/** By policy, the statements that match a request before its target resource is considered. */
+/** Each policy's statements that match a request's caller and action, on whatever resource. */
 export type OpenStatements = Map<PolicyDocument, readonly OpenStatement[]>;
 
 /** Evaluates one policy. An explicit deny wins over every allow, in any order. */
@@ -48,7 +48,7 @@ export function evaluatePolicy(policy: PolicyDocument, query: PolicyQuery): Poli
   return verdict;
 }
 
-/** Evaluates all policies of one source. Each of them may allow the action. */
+/** Evaluates several policies together. One allow is enough, unless any of them denies. */
 export function evaluatePolicies(
   policies: readonly PolicyDocument[],
   query: PolicyQuery,
@@ -98,10 +98,10 @@ function concernsTarget(
   { verdict, resource, conditions }: OpenStatement,
   query: PolicyQuery,
 ): boolean {
-  // The target is not known yet, so count each possible allow, and ignore each possible deny.
+  // A null resource asks if any resource could be allowed, so assume that only allows match.
   if (query.resource === null) return verdict !== 'deny';
   if (resource !== null) {
-    // After a bucket rename, its former names still match wherever that restricts access.
+    // A renamed bucket's old names still match a Deny's Resource and an Allow's NotResource.
     const isRestriction = (verdict === 'deny') !== resource.isNegated;
     const isListed =
       lists(resource, query.resource, query.context) ||

@@ -25,7 +25,7 @@ const GONE: IdentityPolicies = {
   roleArn: null,
 };
 
-/** The policies of users and roles, collected once for each snapshot. */
+/** Caches the policies of each user and role until the IAM data changes. */
 export class IdentityPolicyIndex {
   readonly #cache: PolicyCache;
   readonly #bySnapshot = new WeakMap<IdentitySnapshot, Map<string, IdentityPolicies>>();

@@ -9,16 +9,15 @@ const ALLOWED: ReadonlySet<string> = new Set([
   's3:listmultipartuploadparts',
 ]);
 
-/** True for an action, in lower case, that depends on who began the upload. */
+/** True for a lower-case action that a multipart upload's initiator is allowed by default. */
 export function isForInitiator(action: string): boolean {
   return ALLOWED.has(action);
 }
 
 /**
- * Returns `direct` for the initiator, and `account` for others in the initiator's account. It
- * compares unique ids, because names are reused. All anonymous callers have the same id, so they
- * never match.
- *
+ * Returns `direct` if the principal began the multipart upload, and `account` if another in its
+ * account did. Anonymous callers never match, because they cannot be told apart. Users are compared
+ * by unique id, because names are reused.
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/mpuoverview.html
  */
 export function matchInitiator(upload: UploadRecord | null, principal: Principal): PrincipalMatch {

@@ -134,7 +134,7 @@ function parsePrincipalOf(fields: Fields, kind: PolicyKind): PrincipalElement | 
     : parsePrincipal(principal, false);
 }
 
-/** Parses `Action` or `NotAction`. Exactly one of them must exist, with one value or a list. */
+/** Parses the statement's element `name` or its `Not…` form. Returns null if both are absent. */
 function parseElement(
   fields: Fields,
   name: 'Action' | 'Resource',

@@ -48,7 +48,7 @@ interface Applicable {
   readonly hasAcls: boolean;
 }
 
-/** The object version and upload to authorize against. Each is null if absent or not needed. */
+/** The object version and multipart upload that a request targets, if authorization needs them. */
 interface Stored {
   readonly object: VersionHead | null;
   readonly upload: UploadRecord | null;
@@ -57,8 +57,8 @@ interface Stored {
 const NOTHING_STORED: Stored = { object: null, upload: null };
 
 /**
- * Actions on a version whose owner may be another account than the bucket's owner. The actions that
- * create or delete a version are exceptions: there, the bucket's owner counts.
+ * Actions whose resource owner is the object's owner, who may differ from the bucket's. Creating
+ * and deleting a version (`BUCKET_AFFAIRS`) are exceptions: they use the bucket's owner.
  */
 const OBJECT_ACTION = /^s3:(?:get|put|delete|restore|list|update)object/;
 const BUCKET_AFFAIRS: ReadonlySet<string> = new Set([
@@ -77,7 +77,7 @@ export class PolicyAuthorizer implements Authorizer {
   readonly #identities = new IdentityPolicyIndex(this.#cache);
   readonly #isPublic = new WeakMap<PolicyDocument, boolean>();
   readonly #policyNames = new WeakMap<BucketRecord, string | null>();
-  /** Cache of candidate statements by request, and then by action and principal. */
+  /** Caches, per request, the policy statements that match each action and principal. */
   readonly #open = new WeakMap<RequestFacts, Map<string, OpenStatements>>();
 
   constructor(options: PolicyAuthorizerOptions) {
@@ -126,7 +126,7 @@ export class PolicyAuthorizer implements Authorizer {
     return this.#nameIn(policy, bucket) === null ? denyAll('resource') : policy;
   }
 
-  /** The current or former bucket name that the policy was written for; null if none matches. */
+  /** The bucket's current or former name that the policy refers to; null if it refers to none. */
   #nameIn(policy: PolicyDocument, bucket: BucketRecord): string | null {
     if (!isRenamed(bucket)) return bucket.name;
     const find = () =>
@@ -134,7 +134,7 @@ export class PolicyAuthorizer implements Authorizer {
     return getOrAdd(this.#policyNames, bucket, find);
   }
 
-  /** The ARNs of a target whose bucket was undeleted under another name; null for other targets. */
+  /** The requested resource's ARNs under its bucket's former names; null if never renamed. */
   #formerArns({ request: { target }, bucketPolicy }: Applicable) {
     const { bucket, isUnknown } = target;
     if (bucket === null || !isRenamed(bucket) || isUnknown === true) return null;
@@ -236,7 +236,7 @@ export class PolicyAuthorizer implements Authorizer {
       canonicalId: principal.canonicalId,
       ignoresPublic: publicAccessBlockOf(bucket, this.#options.accounts).ignorePublicAcls,
     };
-    // The writer of a new object owns it and decides who else gets access.
+    // A new object's writer owns it, so WRITE on the bucket is enough to set its ACL too.
     if (isNew === true && WRITERS_ACL.has(action)) {
       return matchAcl(bucketAcl(bucket), 'WRITE', subject);
     }

@@ -24,7 +24,7 @@ export interface PolicyPattern {
   /** True if the pattern is `prefix` followed by a single `*`. */
   readonly isPrefix: boolean;
   readonly hasVariable: boolean;
-  /** The pieces between the `*` wildcards. Null if `prefix` decides a match, or with variables. */
+  /** The pieces between `*` wildcards. Null for `text`, `text*` and patterns with `${…}`. */
   readonly runs: readonly PatternRun[] | null;
 }
 

@@ -54,7 +54,7 @@ export function namesOf(principal: Principal, roleArn: string | null): Principal
   return {
     isRoot: kind === 'root',
     accountId,
-    // AWS shows an owner for anonymous requests, but no policy can name that owner.
+    // An anonymous caller must match no `CanonicalUser` principal.
     canonicalId: kind === 'anonymous' ? '' : canonicalId,
     arns: kind === 'anonymous' ? [] : roleArn === null ? [arn] : [arn, roleArn],
     ids: kind === 'user' || kind === 'assumed-role' ? [userId, entityIdOf(principal)] : [],

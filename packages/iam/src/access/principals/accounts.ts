@@ -13,10 +13,7 @@ export interface AccountDirectory {
 
 type AccountIndex = Readonly<Record<keyof AccountDirectory, ReadonlyMap<string, Account>>>;
 
-/**
- * Looks up the stored accounts, and the account of the cluster's root credentials. The latter
- * exists without a stored record; if it has one, that adds its later settings.
- */
+/** Returns a directory of the stored accounts, plus `clusterAccount` if that is not stored. */
 export function accountDirectory(
   view: Pick<ClusterView, 'identities'>,
   clusterAccount: Pick<Account, 'accountId' | 'canonicalId' | 'displayName'>,

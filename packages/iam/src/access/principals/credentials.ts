@@ -25,7 +25,7 @@ export interface CredentialStore {
 
 const ACCOUNT_ID_DIGITS = 12;
 
-/** The cluster owner's root. Its ids derive from the cluster id, so they survive key changes. */
+/** The cluster's root user. Its ids derive from the cluster id, not from its access key. */
 export function clusterRootPrincipal(clusterId: string): Principal {
   const digest = createHash('sha256').update(`azimuth root account\n${clusterId}`).digest();
   const number = digest.readUIntBE(0, 6) % 10 ** ACCOUNT_ID_DIGITS;

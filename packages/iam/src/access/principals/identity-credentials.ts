@@ -27,7 +27,7 @@ import type { SessionContent } from './session-token';
 
 /** Maximum cached credentials. The cache is cleared when it is full. */
 const CACHED_MAX = 4_096;
-/** Length of the hash that detects a replaced secret. It appears only in encrypted tokens. */
+/** Characters of a secret key's hash that a session token holds, to detect the key's rotation. */
 const SECRET_HASH_LENGTH = 12;
 
 export interface IdentityCredentialOptions {
@@ -51,7 +51,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // Unrelated changes also create a new revocation map. If both maps are empty, keep the cache.
+    // A new map object may hold new credential revocations, unless it and the old one are empty.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
     if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];
@@ -99,7 +99,10 @@ function requireCertainty({ view, rootKey }: IdentityCredentialOptions): void {
     throw new StoreError('KMS_UNAVAILABLE', { reason: 'wrong root key' });
 }
 
-/** Returns a long-term credential; null if unknown, inactive, or it or a creator is revoked. */
+/**
+ * Returns an access key's credential. Null if the key is unknown, inactive or revoked, or if a
+ * principal that created it is revoked.
+ */
 function unrevokedKey(
   accessKeyId: string,
   snapshot: IdentitySnapshot,

@@ -8,7 +8,10 @@ import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/record
 
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
-/** A lineage keeps this many of the oldest and of the newest ARNs and key ids of each creator. */
+/**
+ * A credential lists the ARNs and key ids of each principal from which it derives. To bound its
+ * size, only this many of the oldest and of the newest are kept per principal.
+ */
 const ALIASES_PER_END = 4;
 
 type Claims = Readonly<Record<string, string>>;
@@ -27,9 +30,9 @@ export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
 }
 
 /**
- * Returns the lineage entries that name a principal as the creator of a new credential. Its first
- * `generation` revocations do not affect the credential; a suspension still in force does. Omit
- * `revocations` for a session from release 1.0.
+ * Returns the entries that record a principal as the creator of a new credential, so that revoking
+ * the principal revokes the credential too. Revocations that have already been lifted do not apply;
+ * `generation` counts them. Omit `revocations` for a session from release 1.0.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];
@@ -41,19 +44,19 @@ export function ownLineage(entityId: string, claims: Claims, revocations?: Revoc
   });
 }
 
-/** Sets the aliases (ARNs and key ids) of the first principal in `own`: the user or role. */
+/** Adds `aliases` (ARNs and access key ids) to the user or role in a result of `ownLineage`. */
 export function withAliases(own: Lineage, aliases: readonly string[]): Lineage {
   return own.map((entry, at) => (at === 0 ? { ...entry, aliases } : entry));
 }
 
-/** The principals that created a stored key, as far as they are known. */
+/** The chain of principals from which an access key derives: its creator, theirs, and so on. */
 export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage {
   return lineage ?? (webIdentity ? ownLineage(webIdentity.roleId, webIdentity.claims) : []);
 }
 
 /**
- * Merges a credential's list of creators into one entry per principal, so that key rotation and
- * role chaining do not grow it. Check `isRevoked` first: merging can hide a revoked entry.
+ * Deduplicates the principals from which a credential derives, so that key rotation and role
+ * chaining do not grow the list. Check `isRevoked` first: merging can hide a revoked entry.
  */
 export function compactLineage(lineage: Lineage): Lineage {
   const byId = new Map<string, Lineage[number]>();

@@ -40,16 +40,16 @@ export interface Principal {
 
 export interface PrincipalSession {
   readonly issuedMs: number;
-  /** Expiry time. Infinity for a stored key that has a policy but no expiry. */
+  /** Expiry time. Infinity for a long-term access key that never expires. */
   readonly expiresMs: number;
   /** Policy documents that limit the session. Empty when there is no such limit. */
   readonly policies: readonly string[];
-  /** Condition keys that the identity provider has confirmed, by full name. */
+  /** Verified identity claims, by policy condition key, such as `ISSUER:sub`. */
   readonly claims: Readonly<Record<string, string>>;
   readonly tags: Readonly<Record<string, string>>;
   /** Keys of the session tags that the next role of a chain inherits. */
   readonly transitiveTagKeys: readonly string[];
-  /** True for a stored access key, which lasts for weeks or longer. */
+  /** True for a long-lived access key, as opposed to temporary STS credentials. */
   readonly isStored?: boolean;
 }
 
@@ -84,7 +84,7 @@ export function rootOfAccount(account: AccountNames): Principal {
   };
 }
 
-/** The IAM path of the users that may write replicas. */
+/** The IAM path of the users with which other regions replicate objects to this one. */
 const REPLICATION_PATH = '/replication/';
 
 /** True for a user with which another region sends replicas. */

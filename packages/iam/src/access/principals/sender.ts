@@ -1,4 +1,4 @@
-/** Sender ids, by which requests get fair shares. See docs/operations/rate-limits.md. */
+/** The ids that group requests by caller for fair queuing. See docs/operations/rate-limits.md. */
 import { memberOf } from '@azimuth/common';
 import type { BucketRecord } from '@azimuth/records';
 

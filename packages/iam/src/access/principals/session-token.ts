@@ -56,7 +56,7 @@ const contentSchema = z.object({
 
 export type SessionContent = Readonly<z.infer<typeof contentSchema>>;
 
-/** A key that encrypts session tokens, in plaintext. `secret` is 32 bytes in base64. */
+/** An unwrapped key for encrypting session tokens. `secret` is 32 bytes in base64. */
 export type SessionKey = Omit<TokenKeyRecord, 'sealedSecret'> & { readonly secret: string };
 
 export function wrapTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): TokenKeyRecord {

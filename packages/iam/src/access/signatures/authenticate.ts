@@ -126,7 +126,7 @@ export class Authenticator {
   }
 
   /**
-   * Returns the signer of a query protocol request whose body is already read; null if unsigned.
+   * Returns the signer of a non-S3 request (IAM, STS), given its body's hash; null if unsigned.
    *
    * @throws S3Error as `authenticate`.
    */
@@ -179,9 +179,10 @@ export class Authenticator {
   }
 
   /**
-   * Like `authenticatePolicy`, for Signature Version 2.
+   * Verifies the Signature Version 2 of a POST upload's policy, and returns the signer.
    *
-   * @throws S3Error InvalidRequest (it is refused), InvalidAccessKeyId, SignatureDoesNotMatch, …
+   * @throws S3Error InvalidRequest if SigV2 is disabled; InvalidAccessKeyId, SignatureDoesNotMatch,
+   *   …
    */
   authenticatePolicyV2(signed: SignedPolicyV2, nowMs: number): Principal {
     if (this.#options.refusesPresignedV2 === true) throw unsupportedMechanism();
@@ -311,7 +312,7 @@ function anonymousRequest(head: RequestHead): AuthenticatedRequest {
   };
 }
 
-/** Returns how a body is protected when no V4 signature can start a chain of signed chunks. */
+/** Parses `x-amz-content-sha256` of a request without SigV4, which may not use signed chunks. */
 function unchainedPayload({ headers }: RequestHead): PayloadMode {
   const payload = parsePayloadMode(headers.get('x-amz-content-sha256') ?? UNSIGNED);
   if (payload.kind === 'chunked' && payload.isSigned) {
@@ -380,8 +381,8 @@ function requireSignature(
 ): void {
   if (isSignatureOf(canonical, signed, key.signingKey)) return;
   if (/[\u0080-\u00ff]/.test(canonical)) {
-    // Node and Python send a text as ISO 8859-1, but their SDKs sign it as UTF-8, and AWS reads it
-    // so. Both encodings stand for the same text, so accept either signature.
+    // The Node and Python SDKs send non-ASCII header values as ISO 8859-1 but sign them as UTF-8.
+    // AWS accepts that, so try the UTF-8 form too.
     const asUtf8 = Buffer.from(canonical, 'utf8').toString('latin1');
     if (isSignatureOf(asUtf8, signed, key.signingKey)) return;
   }

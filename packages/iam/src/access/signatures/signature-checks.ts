@@ -109,7 +109,7 @@ export function requestExpired(
 export function requireSignedHeaders(signed: SignedRequest, head: RequestHead): void {
   let unsigned = signed.signedHeaders.includes('host') ? '' : 'host';
   for (const name of head.receivedHeaders.keys()) {
-    // The signature covers this header's value anyway, as the payload hash.
+    // A presigned URL need not list this header: its value is signed as the payload hash.
     if (name === 'x-amz-content-sha256' && signed.mechanism === 'query') continue;
     if (name.startsWith('x-amz-') && !signed.signedHeaders.includes(name)) {
       unsigned = unsigned === '' ? name : `${unsigned}, ${name}`;

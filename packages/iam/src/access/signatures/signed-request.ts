@@ -30,9 +30,8 @@ export type RequestSignature =
   | { readonly kind: 'v4'; readonly signed: SignedRequest };
 
 /**
- * Finds the signature of a request, in its header or its query.
- *
- * @throws S3Error for the malformations in G-1, G-2, G-9, G-11.
+ * Parses the signature in a request's header or query.
+ * @throws S3Error if it is malformed, or is given in both (G-1, G-2, G-9, G-11).
  */
 export function parseSignature(head: RequestHead): RequestSignature {
   // An empty header signs nothing, so the request is anonymous, as without the header.

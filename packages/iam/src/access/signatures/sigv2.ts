@@ -113,8 +113,8 @@ export function mismatchHintV2(head: RequestHead): { readonly Hint?: string } {
 }
 
 /**
- * The string to sign joins decoded values without escaping. A value that contains a separator could
- * absorb the next signed parameter or header, which would then have no effect.
+ * Rejects query values that allow tampering. SigV2 signs values joined without escaping, so an
+ * attacker could disable a signed parameter or header by folding it into the preceding value.
  */
 function refuseAmbiguousValues(head: RequestHead): void {
   const isSigned = (pair: string): boolean => isSignedParameter(pair.split('=', 1)[0] ?? '', head);
@@ -195,7 +195,7 @@ export function isSignatureV2(signed: SignatureV2, head: RequestHead, secretKey:
 /** Compares the signature of a text that is signed as it is, such as the policy of a POST form. */
 export function isSignedByV2(text: string, signature: string, secretKey: string): boolean {
   const expected = createHmac('sha1', secretKey).update(text, 'latin1').digest('base64');
-  // Compare hashes, because the texts may differ in length.
+  // Hash both signatures, because `timingSafeEqual` needs inputs of equal length.
   const digest = (value: string): Buffer => createHash('sha256').update(value, 'latin1').digest();
   return timingSafeEqual(digest(expected), digest(signature));
 }
@@ -225,7 +225,7 @@ function amzHeaderLines({ headers, query }: RequestHead): string {
     .join('');
 }
 
-/** Returns the raw path, with the bucket of the host before it, and the signed parameters. */
+/** Builds SigV2's CanonicalizedResource: the path in path style, and the signed parameters. */
 function canonicalResource(head: RequestHead): string {
   const { bucket, key, rawPath, query } = head;
   const isHostStyle = bucket !== null && (key ?? '') === decodePercent(rawPath.slice(1));

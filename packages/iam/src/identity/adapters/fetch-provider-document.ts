@@ -30,7 +30,7 @@ export interface FetchRules {
   readonly allowsLoopbackHttp: boolean;
   /** PEM certificates to trust. Null means the authorities that Node.js trusts. */
   readonly authorities: readonly string[] | null;
-  /** SHA-1 fingerprints, in hexadecimal digits, of certificates that need no authority. */
+  /** Hex SHA-1 fingerprints of certificates that are trusted even without a known CA. */
   readonly thumbprints: readonly string[];
 }
 
@@ -101,7 +101,7 @@ async function get(
 ): Promise<unknown> {
   const { status, body } = await sendHttp(url, {
     headers: { host: url.host, accept: 'application/json', 'user-agent': 'azimuth' },
-    // Disable pooling: a reused connection may have passed only another account's checks.
+    // Disable pooling: a reused connection would skip this request's address and TLS checks.
     connection: { ...connection, agent: false },
     timeoutMs,
     responseBytesMax: DOCUMENT_BYTES_MAX,
@@ -131,7 +131,7 @@ function isUntrusted(error: unknown): boolean {
   return UNTRUSTED.has((error.cause as NodeJS.ErrnoException | undefined)?.code);
 }
 
-/** The server's chain certificate with a pinned thumbprint, as PEM, or null. Not yet verified. */
+/** Returns the PEM in the server's unvalidated TLS chain that matches a thumbprint, or null. */
 async function pinnedCertificate(
   endpoint: Endpoint,
   thumbprints: readonly string[],

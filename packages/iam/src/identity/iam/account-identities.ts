@@ -83,7 +83,7 @@ export class AccountIdentities {
       .filter((key) => key.accountId === this.accountId && isSameName(key.userName, userName));
   }
 
-  /** The access keys of the web identities that act as a role. */
+  /** The access keys of OpenID Connect users who signed in with this role. */
   keysOfRole(roleId: string): readonly AccessKeyRecord[] {
     return this.#snapshot
       .list('access-key', '')

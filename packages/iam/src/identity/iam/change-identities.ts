@@ -16,8 +16,8 @@ export async function readIdentities(metadata: Pick<MetadataAdministration, 'wat
 }
 
 /**
- * Commits a plan's changes in order, in as many commands as needed, for callers without a cached
- * view. After a conflict it reads the identities and plans again, so `plan` must omit what is done.
+ * Reads all IAM identities, passes them to `plan`, and commits the changes that it returns, in
+ * ordered batches. A conflict restarts this, so `plan` must omit changes that are already applied.
  * Returns the last plan.
  *
  * @throws the errors of `plan` and of the command `CommitIdentities`

@@ -107,7 +107,7 @@ const account = z
       .optional(),
     displayName: z.string().min(1).max(128),
     email: z.string().max(320).default(''),
-    /** Access keys of the root. */
+    /** Access keys of the account's root user. */
     keys,
     users: z.array(user).default([]),
     groups: z.array(group).default([]),
@@ -202,7 +202,7 @@ function requireReferences({ accounts }: DeclaredIdentities): void {
   }
 }
 
-/** True if a policy is built in or in the identities file. The API could delete any other. */
+/** True if a policy is built in, or declared for this account in the identities file. */
 function isKnownPolicy(arn: string, { id, managedPolicies }: DeclaredAccount): boolean {
   if (builtInPolicies().some((policy) => policyArn(policy) === arn)) return true;
   return managedPolicies.some(

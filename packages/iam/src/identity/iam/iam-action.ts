@@ -22,7 +22,7 @@ export interface IamCall {
   readonly operatorAccountId: string;
   /** OpenID Connect providers may have `http:` URLs. This is for tests. */
   readonly allowsHttpProviders: boolean;
-  /** Whether keys and roles record their creators. False while metadata nodes may run 1.0. */
+  /** Whether to record who created a key or role. False until all metadata nodes support that. */
   readonly storesLineage: boolean;
 }
 
@@ -55,10 +55,11 @@ export function done(...changes: readonly IdentityChange[]): IamOutcome {
 }
 
 /**
- * The principals to record as creators of a new key or trust policy, so that revoking them ends it.
+ * Returns the principals behind the caller's credentials, to store with a new access key or trust
+ * policy. Revoking any of them then also revokes that key or policy.
  *
- * @param timeMs null for a key that continues the caller's session
- * @throws QueryError LimitExceeded for too many, because a dropped one could no longer revoke it
+ * @param timeMs the creation time; null if a revocation must apply regardless of the key's age
+ * @throws QueryError LimitExceeded if there are too many principals to store them all
  */
 export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {
   const { lineage = [] } = call.caller;

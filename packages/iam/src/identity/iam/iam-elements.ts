@@ -10,7 +10,7 @@ import type { AccountIdentities } from './account-identities';
 import { describeHolder } from './identity-address';
 import type { HolderRecord } from './identity-address';
 
-/** The elements of a user, group or role. Lists leave out tags and boundaries, as on AWS. */
+/** Renders the XML elements that IAM users, groups and roles have in common. */
 export function holderElements(holder: HolderRecord): Children {
   const { kind, entity, name, id } = describeHolder(holder);
   return [
@@ -34,7 +34,7 @@ export function roleElements(role: RoleRecord, account: AccountIdentities): Chil
   ];
 }
 
-/** The boundary and the tags of a user or role. */
+/** Renders the permissions boundary and the tags of a user or role as XML. */
 export function detailElements({
   permissionsBoundaryArn: arn,
   tags,

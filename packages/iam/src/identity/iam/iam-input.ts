@@ -110,7 +110,7 @@ export function tagConditions({ parameters }: IamCall): Conditions {
   };
 }
 
-/** A condition key with one value. It is absent without a value. */
+/** Builds a policy condition context with one key, or an empty one if `value` is null. */
 export function conditionOf(key: string, value: string | null): Conditions {
   return value === null ? {} : { [key]: [value] };
 }

@@ -23,7 +23,7 @@ export const USER_NAME: TextRule = { lengthMax: 64, pattern: NAME };
 export const GROUP_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 export const ROLE_NAME: TextRule = { lengthMax: 64, pattern: NAME };
 export const POLICY_NAME: TextRule = { lengthMax: 128, pattern: NAME };
-/** The rule for the name of an existing user, which may be longer than that of a new user. */
+/** Validates a user name in a lookup. Creating a user has a stricter length limit. */
 export const EXISTING_NAME: TextRule = { lengthMax: 128, pattern: NAME };
 
 /** Quotas by entity kind. `policyLengthMax` is for all inline policies, without whitespace. */

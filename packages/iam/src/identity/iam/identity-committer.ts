@@ -28,21 +28,19 @@ export class IdentityCommitter {
   }
 
   /**
-   * Computes changes from the current identities, and commits all of them or none. It computes them
-   * again when something else was committed in between. Afterwards, the view of this gateway
-   * contains them.
+   * Computes changes from the current IAM records and commits them atomically, starting over after
+   * a concurrent change. Resolves once this gateway's cache contains them.
    *
    * @param plan must be a pure function.
-   * @param sender see `controlSenderOf`; empty for the system.
-   * @throws what `plan` throws; StoreError PRECONDITION_FAILED when other changes always came
-   *   first, OVERLOADED, INVALID_ARGUMENT with `detail.limit`, and what commands throw.
+   * @param sender the caller's id for fair queuing; empty for internal changes.
+   * @throws what `plan` throws; StoreError PRECONDITION_FAILED after too many conflicts,
+   *   OVERLOADED, INVALID_ARGUMENT with `detail.limit`, and what commands throw.
    */
   async commit<Plan extends { readonly changes: readonly IdentityChange[] }>(
     plan: (snapshot: IdentitySnapshot) => Plan,
     signal: AbortSignal,
     sender = '',
   ): Promise<Plan> {
-    // Skip the mutex if there is nothing to commit.
     const early = plan(this.view.identities());
     if (early.changes.length === 0) return early;
     return this.#mutex.run(async () => {

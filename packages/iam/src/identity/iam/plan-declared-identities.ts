@@ -48,7 +48,7 @@ export function planDeclaredIdentities(
   const changes = [...desired.values()].filter(
     ({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record),
   );
-  // Removals come first, so that after an interruption a new user cannot inherit old keys.
+  // Remove first: if only some changes are applied, no new user may inherit old access keys.
   return [...removals(snapshot, desired), ...changes];
 }
 
@@ -64,8 +64,8 @@ function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void 
       before?.declaredTrustPolicy === declared
         ? boundNames(declared, before.assumeRolePolicy)
         : null;
-    // While the policy text is unchanged, an API-created principal keeps the id it first resolved
-    // to. So, as on AWS, deleting and recreating that user or role does not regain the trust.
+    // While a trust policy's text is unchanged, keep the ids that its ARNs first resolved to. So,
+    // as on AWS, a user that is deleted and recreated through the IAM API cannot assume the role.
     const idOf = (arn: string): string | null =>
       principalIdOf(arn, { get }) ?? bound?.get(arn) ?? principalIdOf(arn, snapshot);
     const assumeRolePolicy = bindPrincipals(declared, { idOf });
@@ -74,7 +74,7 @@ function bindTrustPolicies(desired: Declared, snapshot: IdentitySnapshot): void 
   }
 }
 
-/** Maps each principal name in policy `declared` to the id that replaced it in `bound`, if any. */
+/** Maps principal names to ids. `bound` is the policy `declared` with names replaced by ids. */
 function boundNames(declared: string, bound: string): ReadonlyMap<string, string> {
   const ids = principalNames(bound);
   const pairs = principalNames(declared).map((name, index) => [name, ids[index] ?? name] as const);

@@ -20,7 +20,7 @@ import type { HolderName, HolderRecord } from './identity-address';
  */
 export class HolderKind<Kind extends HolderName> {
   readonly kind: Kind;
-  /** The entity's name in actions and parameters, such as `User` in `UserName`. */
+  /** `User`, `Group` or `Role`, as spelled in IAM action and parameter names. */
   readonly entity: string;
   readonly limits: (typeof HOLDER_LIMITS)[HolderName];
 
@@ -48,7 +48,7 @@ export class HolderKind<Kind extends HolderName> {
   readonly find = (call: IamCall): IdentityRecords[Kind] =>
     call.account.require(this.kind, this.#name(call));
 
-  /** Returns the entity that a call names. Throws if the identities file declares it. */
+  /** Like `find`, but throws for an entity defined in a configuration file, as it is read-only. */
   findModifiable(call: IamCall): IdentityRecords[Kind] {
     const holder = this.find(call);
     requireModifiable(holder, `${this.entity} ${describeHolder(holder).name}`);

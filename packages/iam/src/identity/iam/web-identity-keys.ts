@@ -1,6 +1,6 @@
 /**
- * On AWS, only users have access keys. Here, somebody who has signed in through OpenID Connect can
- * have them too. Such a key acts as the role, with the claims and tags of that sign-in.
+ * Access keys for people who assumed a role through OpenID Connect, an extension to AWS IAM. Such a
+ * key acts as that role, with the claims and tags of the session that created it.
  */
 import { hash } from 'node:crypto';
 
@@ -12,10 +12,10 @@ import { entityIdOf } from '../../access/principals/principal';
 import { QueryError } from '../query/query-error';
 import type { IamCall } from './iam-action';
 
-/** A web identity's access key expires, because its provider never tells us that a person left. */
+/** Lifetime of an OpenID user's access key. Finite, as we never learn that a user was removed. */
 const KEY_MS = 30 * DAY_MS;
 
-/** Returns the name under which an OpenID caller manages its own access keys; otherwise null. */
+/** The owner name for an OpenID caller's keys. Null for other callers, or if a user is named. */
 export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   const subject = subjectOf(caller.session?.claims);
   if (subject === undefined || parameters.optional('UserName') !== null) return null;
@@ -23,13 +23,13 @@ export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   return `${entityIdOf(caller)}:${hash('sha256', JSON.stringify(subject)).slice(0, 32)}`;
 }
 
-/** For administrators, the user name `role:NAME` stands for all web identities of that role. */
+/** Returns NAME if `UserName` is `role:NAME`, which selects all OpenID users of that role. */
 export function namedRole({ parameters }: IamCall): string | null {
   return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
 }
 
 /**
- * The OpenID sign-in that a new key will act as.
+ * Returns the caller's OpenID identity, to store with an access key that the caller is creating.
  * @throws QueryError AccessDenied unless the caller is a role session without session policies
  */
 export function keptIdentity({ caller, nowMs }: IamCall): AccessKeyRecord['webIdentity'] {

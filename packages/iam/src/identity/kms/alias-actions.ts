@@ -59,7 +59,7 @@ function aliasesOf({
     }));
 }
 
-/** Creates, moves or deletes an alias. Needs permission on the alias and on both keys. */
+/** Creates, moves or deletes an alias. Needs permission on it and on its old and new KMS key. */
 async function setAlias(
   call: KmsCall,
   alias: string,

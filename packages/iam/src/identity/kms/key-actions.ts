@@ -59,7 +59,7 @@ const createKey = kmsAction(
       throw new KmsError('Validation', 'XksKeyId goes with the origin EXTERNAL_KEY_STORE.');
     requireQuota(keysOf(call).length, KEYS_PER_ACCOUNT_MAX, 'keys');
     if (externalKey !== undefined) {
-      // The key server has no accounts, so only the operator may register its keys and share them.
+      // The external KMS does not know our accounts, so only the operator may register its keys.
       if (!call.isOperator) throw new S3Error('AccessDenied');
       await call.kms.driver.generate(externalKey);
     }

@@ -26,7 +26,7 @@ export interface KmsCall {
   readonly principal: Principal;
   readonly access: RequestAccess;
   readonly kms: Kms;
-  /** Returns when the last lock ends among the versions that the key encrypts. */
+  /** Returns the latest Object Lock expiry of all versions encrypted with this KMS key. */
   readonly lockEndOf: (keyArn: string) => Promise<number>;
   /** The time of the cluster to within seconds; 0 when it is unknown. */
   readonly clusterTimeMs: () => Promise<number>;
@@ -42,7 +42,6 @@ export type KmsActions = Readonly<
   Record<string, (input: unknown, call: KmsCall) => Promise<object>>
 >;
 
-/** An action with the schema of its input. */
 export function kmsAction<Shape extends z.ZodRawShape>(
   shape: Shape,
   run: (input: z.infer<z.ZodObject<Shape>>, call: KmsCall) => Promise<object>,
@@ -93,7 +92,7 @@ export function page<Item>(
   };
 }
 
-/** Finds a key, and requires the permission for the action of the call, or for `use`. */
+/** Finds a KMS key, and requires permission for `use.operation` on it (default: `call.action`). */
 export async function allowedKey(
   call: KmsCall,
   name: string,

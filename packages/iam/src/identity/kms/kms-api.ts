@@ -100,7 +100,7 @@ async function run(
     access: accessOf(authorizer, principal, facts, clock),
     kms,
     lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
-    // The curator renews its lease every two seconds, so its expiry tracks cluster time.
+    // Approximate cluster time by the curator lease's expiry, which is renewed every two seconds.
     clusterTimeMs: async () =>
       (await metadata.queryRoot('GetLease', { name: 'curator' }))?.expiresMs ?? 0,
     ids: principalIds(view.identities()),

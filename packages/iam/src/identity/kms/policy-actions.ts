@@ -127,7 +127,7 @@ const createGrant = kmsAction(
   },
 );
 
-/** Key policies and grants. A grant works at once, so no call needs its token. */
+/** The KMS API actions for key policies and grants. */
 export const KEY_POLICY_ACTIONS: KmsActions = {
   GetKeyPolicy: kmsAction({ KeyId, PolicyName }, async (input, call) => ({
     PolicyName: input.PolicyName,

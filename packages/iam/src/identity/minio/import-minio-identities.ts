@@ -14,7 +14,7 @@ import { translateIdentities } from './translate-identities';
 export interface IdentityImportContext {
   readonly metadata: Pick<MetadataAdministration, 'root' | 'watch'>;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** The cluster's verified root keys, with the current encryption key first. */
+  /** The cluster's root keys, concatenated. The first one encrypts new secrets. */
   readonly rootKey: Buffer;
   /** The configured root access key id. It would shadow an imported key with the same id. */
   readonly rootAccessKeyId?: string | undefined;
@@ -26,16 +26,16 @@ export interface IdentityImportOptions {
   /** Changes nothing, and returns what a real run would return. */
   readonly dryRun: boolean;
   /**
-   * A name for this MinIO that stays the same from run to run; at most 512 bytes. A run removes the
-   * identities of its source that the export lacks, so two sources of an account need two names.
+   * A stable, unique name for this MinIO deployment; at most 512 bytes. An import deletes the
+   * identities that were imported earlier under this name and are missing from the new export.
    */
   readonly source: string;
-  /** The access key that fetched the export. Needed to import MinIO root's service accounts. */
+  /** The access key that fetched the export from MinIO. Helps to identify MinIO's root user. */
   readonly sourceAccessKey?: string;
   /**
-   * Persists digests of the imported identities, so that a later run can tell an interrupted import
-   * from someone else's change. It first gets the current digest and the one expected after each
-   * commit; at the end (not in a dry run), only the final one. It may throw to stop the run.
+   * Persists hashes of each state in which this run may leave the imported identities, so that a
+   * later run can tell an interrupted import from someone else's edit. Called before the first
+   * commit, and after the last with only the final hash (not in a dry run). It may throw to abort.
    */
   readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }

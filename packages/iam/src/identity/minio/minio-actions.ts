@@ -1,6 +1,6 @@
 /**
- * Maps each Azimuth S3 action to the MinIO actions that control it. MinIO has no separate rights
- * for most version operations. No translated policy allows an action that is not listed.
+ * Maps each Azimuth S3 action to the MinIO actions that control it, to import MinIO policies. An
+ * imported policy never allows an action that is not listed here.
  */
 
 /** An action's resource kind. `contents`: an object action that MinIO checks on the bucket. */
@@ -94,5 +94,5 @@ export const IMPLIED_ACTIONS: readonly string[] = [
   'ListAllMyBuckets',
   'PutObjectTagging',
 ];
-/** Permissions checked for the ACL headers of a new bucket or object, which MinIO ignores. */
+/** Extra permissions that Azimuth, unlike MinIO, requires for ACL headers on a create request. */
 export const IMPLIED_ACL_ACTIONS: readonly string[] = ['PutBucketAcl', 'PutObjectAcl'];

@@ -20,14 +20,14 @@ export interface MinioIdentities {
   readonly users: Entries<z.infer<typeof user>>;
   readonly groups: ReadonlyMap<string, MinioGroup>;
   readonly serviceAccounts: Entries<MinioServiceAccount>;
-  /** The names of the attached policies. */
+  /** The names of the policies attached to each user, by user name. */
   readonly userPolicies: Entries<readonly string[]>;
   readonly groupPolicies: Entries<readonly string[]>;
   /** Notes on the parts of the export that cannot be imported. */
   readonly notes: readonly ImportNote[];
 }
 
-/** Maximum export size, compressed and uncompressed. The cluster holds 16 MiB of identities. */
+/** Maximum size of a MinIO IAM export, both compressed and uncompressed. */
 const EXPORT_BYTES_MAX = 32 * 1024 * 1024;
 const FILES_MAX = 100;
 /** Maximum entries in each export file: the number of identities that the cluster can hold. */
@@ -133,7 +133,7 @@ function unzip(zip: Uint8Array): Map<string, Uint8Array> {
   if (zip.length > EXPORT_BYTES_MAX) throw invalid('it is too large');
   let [count, sizeBytes] = [0, 0];
   try {
-    // Limiting the declared sizes stops zip bombs, because fflate never allocates more.
+    // Against zip bombs, limit the declared file sizes: fflate never allocates beyond them.
     const files = unzipSync(zip, {
       filter({ name, size, originalSize }) {
         count += 1;

@@ -1,4 +1,3 @@
-/** MinIO's patterns for actions, resources and values, and their variables. */
 import { matchesPattern, parsePattern } from '../../access/policy/policy-pattern';
 
 /** Each imported user has this tag. Its value is the name in MinIO, which we may have changed. */
@@ -40,7 +39,7 @@ export function bucketPatterns(resource: string): string[] {
   return patterns.filter((pattern) => !pattern.includes('/'));
 }
 
-/** Returns the patterns for objects. In MinIO, `photos/2026` also covers the key `2026/`. */
+/** Translates a MinIO policy resource to object patterns. In MinIO, `b/k` also matches `b/k/`. */
 export function objectPatterns(resource: string): string[] {
   if (/[*?]|\/$/.test(resource)) return [resource];
   return resource.includes('/') ? [resource, `${resource}/`] : [];

@@ -36,7 +36,7 @@ interface Scope extends Sources {
   readonly rootAccessKeyId: string | undefined;
 }
 
-/** How many identities of the source are here after the changes, and what was not carried over. */
+/** How many MinIO identities this cluster has after an import, and what was not imported. */
 export interface IdentityImport {
   users: number;
   groups: number;
@@ -51,7 +51,7 @@ type Kind = 'user' | 'group' | 'policy';
 type Imported = UserRecord | GroupRecord | PolicyRecord | AccessKeyRecord;
 
 const NAME_RULES = { user: USER_NAME, group: GROUP_NAME, policy: POLICY_NAME };
-/** Name of the inline policy that denies an imported user everything, or gives root all of S3. */
+/** Name of the inline policy that blocks a disabled MinIO user, or gives MinIO's root all of S3. */
 const STATE_POLICY = 'minio-import';
 
 /** Returns the changes that make the imported identities match their source; none when they do. */
@@ -97,7 +97,7 @@ class Plan {
   readonly notes: ImportNote[] = [];
   readonly #scope: Scope;
   readonly #records = new Map<string, Imported>();
-  /** The records of earlier runs, by their names in MinIO. */
+  /** The IAM records that earlier imports created, by their names in MinIO. */
   readonly #earlier: { readonly [Each in Kind]: ReadonlyMap<string, IdentityRecords[Each]> };
   readonly #earlierArns: ReadonlySet<string>;
 
@@ -168,7 +168,7 @@ class Plan {
     });
   }
 
-  /** Plans an access key. Returns false if its id belongs to another identity here (I1). */
+  /** Adds an access key to the import plan. False if a local identity already uses its id (I1). */
   key({ kind, accessKeyId, secretKey, isActive, limits }: WantedKey, userName: string): boolean {
     const { snapshot, accountId, rootAccessKeyId } = this.#scope;
     const earlier = snapshot.get('access-key', accessKeyId);

@@ -30,7 +30,7 @@ const SAME_KEYS: ReadonlySet<string> = new Set([
 ]);
 /** Condition keys that MinIO sets to the empty string where Azimuth leaves them absent. */
 const NEVER_ABSENT: ReadonlySet<string> = new Set(['aws:Referer', 'aws:UserAgent', 's3:versionid']);
-/** Condition keys that have the same value in MinIO and Azimuth only for these actions. */
+/** For each condition key here, the only actions where MinIO and Azimuth agree on its value. */
 const ACTIONS_OF_KEY: ReadonlyMap<string, RegExp> = new Map([
   ['s3:ExistingObjectTag', /^(?:GetObject(?:Version)?|(?:Get|Delete)Object(?:Version)?Tagging)$/],
   ['s3:RequestObjectTag', /^PutObject(?:(?:Version)?Tagging)?$/],

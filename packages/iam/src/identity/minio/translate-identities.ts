@@ -1,4 +1,4 @@
-/** Translates MinIO's identities and policies to IAM ones, regardless of those that exist here. */
+/** Translates MinIO's identities and policies to IAM ones, without reading this cluster's state. */
 import { getOrAdd } from '@azimuth/common';
 import type { AccessKeyRecord } from '@azimuth/records';
 
@@ -28,13 +28,13 @@ export interface WantedKey extends Pick<AccessKeyRecord, 'accessKeyId' | 'isActi
   readonly user: string;
 }
 
-/** Maximum IAM groups per user, and policies per user or group: half of what a record can hold. */
+/** Maximum IAM groups per imported user, and policies per imported user or group. */
 const ATTACHED_MAX = 500;
 const UNREADABLE = 'has fields that are unknown or malformed';
 
 type Report = (subject: string, problem: string) => void;
 
-/** Translates a MinIO export. `sourceAccessKey` fetched it, and may identify MinIO's root. */
+/** Translates a MinIO IAM export. `sourceAccessKey` is the key with which it was downloaded. */
 export function translateIdentities(
   identities: MinioIdentities,
   sourceAccessKey: string | undefined,
@@ -87,7 +87,7 @@ function isAttached(policy: string, { userPolicies, groupPolicies }: MinioIdenti
   );
 }
 
-/** Filters a MinIO user's or group's policies to those that exist; null if not all can attach. */
+/** Keeps the policy `names` that exist. Null if `names` is null or too many policies remain. */
 type Attached = (subject: string, names?: readonly string[] | null) => readonly string[] | null;
 
 function readGroups(identities: MinioIdentities, attached: Attached) {
@@ -126,8 +126,8 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
 }
 
 /**
- * Infers the name of MinIO's root user, which the IAM export omits, from the access key that
- * fetched the export. Other service accounts are no evidence: their parent may be a former root.
+ * Infers the name of MinIO's root user, which the IAM export omits. It is the owner of `key`, the
+ * access key that fetched the export, unless that owner is an ordinary user.
  */
 function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
   const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;

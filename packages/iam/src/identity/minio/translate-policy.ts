@@ -11,7 +11,7 @@ import type { Condition } from './translate-conditions';
 import { ARN_PREFIX, implied, translateStatement } from './translate-statement';
 import type { Rule, Use } from './translate-statement';
 
-/** Maximum length of a MinIO policy. MinIO accepts 20 KiB, and its export adds brackets. */
+/** Maximum length of an exported MinIO policy, which can exceed MinIO's input limit of 20 KiB. */
 const SOURCE_LENGTH_MAX = 64 * 1024;
 const VERSION = '2012-10-17';
 
@@ -22,7 +22,6 @@ const documentSchema = z.strictObject({
   Statement: z.array(z.unknown()).nullable(),
 });
 
-/** Rules that differ only in their action. */
 type Statement = Omit<Rule, 'action' | 'scope'> & { readonly actions: readonly string[] };
 
 const DENY_ALL: Statement = {
@@ -32,7 +31,7 @@ const DENY_ALL: Statement = {
   resources: ['*'],
   conditions: [],
 };
-/** A statement without effect, for an empty MinIO policy: Azimuth needs at least one. */
+/** A statement that matches nothing, for an empty MinIO policy: ours need at least one. */
 const NOTHING: Statement = { ...DENY_ALL, isNegated: true };
 
 export const DENY_ALL_POLICY = render([DENY_ALL]);
@@ -75,7 +74,6 @@ export function translateMinioBucketPolicy(
   const use = { kind: 'bucket', bucket, report: (each: string) => problems.add(each) } as const;
   const parsed = text.length > SOURCE_LENGTH_MAX ? null : parseJson(text);
   const statements = statementsOf(parsed ?? null, use);
-  // Warn about anonymous uploads: only the owner's account may send `x-amz-acl: private` (P-8).
   if (statements?.some((each) => each.effect === 'Allow' && each.actions.includes('s3:PutObject')))
     problems.add(
       'an anonymous upload with x-amz-acl: private is refused without --minio-compatibility',
@@ -141,8 +139,8 @@ function merge(rules: readonly Rule[]): Statement[] {
 }
 
 /**
- * Returns Allow statements for the actions that Azimuth checks but MinIO does not. They can cover
- * all resources, because a request must still be allowed the action that MinIO checks.
+ * Allows the extra actions that Azimuth checks but MinIO does not, such as PutObjectTagging on an
+ * upload. Covering all resources is safe: the request still needs its main action (PutObject).
  */
 function impliedStatements(use: Use): Statement[] {
   const resources = [use.kind === 'bucket' ? `${ARN_PREFIX}${use.bucket}/*` : '*'];

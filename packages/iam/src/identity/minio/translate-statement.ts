@@ -1,7 +1,7 @@
 /**
- * T1 A translation never allows more than MinIO. So what cannot be translated makes an Allow
- *    narrower and a Deny wider, and is reported.
- * T2 The same statement gives the same text, though MinIO exports its lists in any order.
+ * T1 A policy statement translated from MinIO never allows more than the original. Whatever cannot
+ *    be translated makes an Allow narrower and a Deny wider, and is reported.
+ * T2 The output does not depend on the order of lists, which varies between MinIO's exports.
  */
 import { dictionaryOf } from '@azimuth/common';
 import * as z from 'zod';
@@ -27,7 +27,7 @@ export type Use = { readonly report: (problem: string) => void } & (
   { readonly kind: 'user' | 'session' } | { readonly kind: 'bucket'; readonly bucket: string }
 );
 
-/** A translated statement for a single action. */
+/** A MinIO policy statement translated to AWS semantics, for a single action. */
 export interface Rule {
   readonly effect: 'Allow' | 'Deny';
   /** The action with its service prefix, such as `s3:GetObject`. */
@@ -62,7 +62,7 @@ const statementSchema = z
   .refine(({ Action, NotAction }) => (Action.length === 0) !== (NotAction.length === 0))
   .refine(({ Resource, NotResource }) => Resource.length === 0 || NotResource.length === 0);
 
-/** Returns the rules that do what a statement does in MinIO. Null for a Deny that we cannot read. */
+/** Translates a MinIO policy statement. A malformed Allow gives no rules, a malformed Deny null. */
 export function translateStatement(input: unknown, use: Use): Rule[] | null {
   const statement = statementSchema.safeParse(input).data;
   if (statement === undefined) {
@@ -95,7 +95,8 @@ function counterpartsOf(statement: Statement, use: Use): readonly Counterpart[] 
     Action.length > 0 ? isListed(Action, name) : !isListed(NotAction, name);
   const found = COUNTERPARTS.filter(({ action, allowedBy, deniedBy }) => {
     if (use.kind === 'bucket') {
-      // MinIO checks only `DeleteObject` when an anonymous caller deletes a version.
+      // MinIO ignores a Deny of `DeleteObjectVersion` for anonymous callers, and checks only
+      // `DeleteObject`.
       const names = action === 'DeleteObjectVersion' ? allowedBy : deniedBy;
       return S3_ACTIONS.has(`s3:${action}`) && names.some(covers);
     }
@@ -143,7 +144,8 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
     if (!isExact) use.report(`the resource ${resource} cannot be translated; ${lossOf(Effect)}`);
     if (!isExact && !mayGrow) return [];
     if (scope !== 'contents') return patternsOf(pattern, scope, use);
-    // Unless widening is safe, drop patterns like `a*b`: `a*b/*` also matches `b/x` in bucket `a`.
+    // The bucket pattern `a*b` becomes `a*b/*`, which wrongly matches key `b/x` in bucket `a` too.
+    // Drop such patterns, unless matching more can only reduce access.
     return patternsOf(pattern, 'bucket', use)
       .filter((bucket) => mayGrow || !/[*?](?!$)/.test(bucket))
       .map((bucket) => (bucket === '*' ? bucket : `${bucket}/*`));
@@ -176,7 +178,7 @@ function patternsOf(pattern: string, scope: Scope, use: Use): readonly string[] 
   return patterns.some((each) => matches(each, '')) ? ['*'] : [];
 }
 
-/** Translates a statement's conditions for one action. Null if the Allow must be dropped. */
+/** Translates a statement's conditions for one action. Null if an Allow has untranslatable ones. */
 function conditionsOf(statement: Statement, action: string, use: Use): Condition[] | null {
   const { Effect } = statement;
   const conditions = new Map<string, Condition>();

@@ -32,8 +32,8 @@ export interface QueryRequest {
   /** Called when the action is known, for metrics and logs. */
   readonly onAction: (name: string) => void;
   /**
-   * Called when the caller is known, with null for a caller without credentials. If it throws, the
-   * error is the response. The request waits for the promise.
+   * Called after authentication, with null for an anonymous caller. It may throw to fail the
+   * request, or return a promise to delay it.
    */
   readonly onCaller: (caller: Principal | null) => Promise<void> | undefined;
 }

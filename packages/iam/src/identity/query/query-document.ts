@@ -8,7 +8,7 @@ export type Children = readonly (XmlFragment | null)[];
 
 const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-/** `<CreateUserResponse>` with its result, if it has one, and the request id. */
+/** Builds the XML response to `action`, with its result, if any, and the request id. */
 export function queryDocument(
   action: string,
   namespace: string,

@@ -122,7 +122,7 @@ export class QueryParameters {
     return texts;
   }
 
-  /** Returns the structures of a list. Each one reads the parameters below it. */
+  /** Returns a reader for each list item, whose fields are sent as `NAME.member.N.FIELD`. */
   structures(name: string): readonly QueryParameters[] {
     const found: QueryParameters[] = [];
     const all = [...this.#values.keys()];

@@ -12,7 +12,7 @@ export interface QueryCall {
   readonly signal: AbortSignal;
 }
 
-/** A service of the query protocol behind the endpoint of S3. */
+/** An AWS Query API service, such as IAM or STS, that is served on the S3 endpoint. */
 export interface QueryService {
   /** The name in the credential scope of a signature, such as `iam`. */
   readonly name: string;

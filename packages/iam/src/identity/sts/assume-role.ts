@@ -109,7 +109,7 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
   ];
 };
 
-/** The new session's source identity. It is inherited, so role chaining cannot shed a Deny. */
+/** The new session's source identity. Chained roles inherit it, so policies on it still apply. */
 function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
   const inherited = caller.session?.claims['sts:SourceIdentity'] ?? null;
   const asked = parameters.optionalText('SourceIdentity', SESSION_NAME) ?? inherited;
@@ -167,7 +167,7 @@ function trustsCaller(sources: TrustSources): boolean {
   });
 }
 
-/** True if the trust policy allows an already verified token. It sees claims as `URL:CLAIM`. */
+/** True if the role's trust policy allows an OIDC token. Does not check the token's signature. */
 function trustsProvider(url: string, token: UnverifiedToken, sources: TrustSources): boolean {
   const { role, action } = sources;
   const names = webIdentityNames(oidcProviderArn({ accountId: role.accountId, url }));

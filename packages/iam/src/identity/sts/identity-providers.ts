@@ -46,13 +46,12 @@ export interface IdentityProviderSettings {
   readonly oidcLoopbackHttp: boolean;
 }
 
-/** The content of the settings, and of the files that they name. */
 type Loaded = ReturnType<typeof load>;
 
 /**
  * The issuers whose tokens AssumeRoleWithWebIdentity accepts. Issuers from the settings are valid
  * for the roles of every account. Issuers that an account has registered are valid for its own
- * roles. We never ask another server for keys, whatever a token says.
+ * roles. Signing keys are never fetched from an unknown issuer that a token names.
  */
 export class IdentityProviders {
   readonly #files: FileSystem;

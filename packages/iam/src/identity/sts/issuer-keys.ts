@@ -15,7 +15,7 @@ const KEPT_MS = 24 * 3_600_000;
 const ATTEMPTS_AT_ONCE = 3;
 const ATTEMPT_INTERVAL_MS = 30_000;
 const ISSUERS_MAX = 1_024;
-/** Concurrent key fetches per account, so that it cannot delay others or use up the DNS threads. */
+/** Most concurrent signing key fetches per account, so that no account can starve the others. */
 const FETCHES_MAX = 2;
 const FETCHES_WAITING_MAX = 64;
 
@@ -31,7 +31,7 @@ interface Entry {
   keys: readonly TokenKey[];
   /** When the keys were fetched. `-Infinity` before the first time. */
   fetchedMs: number;
-  /** Rate-limits key fetches as a leaky bucket: the time at which all attempts have drained. */
+  /** Rate limit on key fetches: each advances this time, and none starts if it is too far ahead. */
   attemptsCountUntilMs: number;
   renewal: Promise<void> | null;
 }

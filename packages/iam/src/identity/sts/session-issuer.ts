@@ -20,7 +20,7 @@ import { QueryError } from '../query/query-error';
 import type { StsCall } from './sts-action';
 
 export const DURATION_SECONDS_MIN = 900;
-/** How long a token key encrypts new tokens. The next session after that creates a new key. */
+/** Age at which the key that encrypts STS session tokens is replaced, on its next use. */
 const KEY_AGE_MS_MAX = 30 * DAY_MS;
 /** Age at which a token key is deleted. Its tokens have expired: sessions last at most 36 hours. */
 const KEY_KEPT_MS = KEY_AGE_MS_MAX + 2 * DAY_MS;
@@ -41,9 +41,9 @@ export function packedPercent(request: SessionRequest): number {
 }
 
 /**
- * Creates temporary credentials as XML. Only the token key that encrypts them is stored.
+ * Creates temporary credentials as XML. They are not stored, but encrypted into the session token.
  *
- * @throws QueryError PackedPolicyTooLarge; StoreError when a first key cannot be committed.
+ * @throws QueryError PackedPolicyTooLarge; StoreError if the encryption key cannot be created.
  */
 export async function issueSession(
   { committer, rootKey, random, facts, signal }: StsCall,
@@ -77,8 +77,8 @@ export async function issueSession(
 }
 
 /**
- * Returns the newest key, or a new one when there is none, or the newest is too old or has an
- * earlier root key. A new key also removes the keys whose tokens have all expired.
+ * Returns the key that encrypts session tokens. If the newest is missing, too old or wrapped by a
+ * former root key, `changes` adds a new one and removes the keys whose tokens have all expired.
  */
 export function planTokenKey(
   snapshot: IdentitySnapshot,

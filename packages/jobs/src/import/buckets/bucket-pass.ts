@@ -2,10 +2,10 @@
  * An import pass: one scan that syncs a bucket from its source. See docs/decisions/0041-import.md.
  *
  * P1 A pass checkpoints the key up to which it is done, so any gateway can resume it.
- * P2 A pass deletes versions only at its end, when it knows how much the source has. A source that
- *    has lost a mount looks like one whose clients have deleted everything.
- * P3 An explicitly requested pass first copies each key that ListObjectsV2 returns. Its main scan
- *    then notices the keys that the source's ListObjectVersions omits.
+ * P2 A pass deletes versions only at its end, and not if the source has shrunk drastically: a
+ *    source that has lost a mount looks like one whose clients have deleted everything.
+ * P3 An operator-requested pass first copies each key that ListObjectsV2 returns. A key that the
+ *    source's ListObjectVersions wrongly omits then shows up as present here but unlisted there.
  */
 import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/cluster-client';
 import type { CallOptions } from '@azimuth/cluster-client';
@@ -38,7 +38,7 @@ const KEYS_IN_FLIGHT_MAX = 128;
 /** Maximum number of keys that may be processed ahead of a slow one. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
-/** Some stores omit keys at page boundaries, so successive passes list with different sizes. */
+/** Some stores omit keys at page boundaries, so each scan of a bucket uses another page size. */
 const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
 const UNTRACKED =
   'too many keys are listed out of order to tell whether the listing of all versions omits one';
@@ -47,20 +47,20 @@ const SHRINK_SHARE_MAX = 0.1;
 
 type Position = Partial<Pick<Pass, 'afterKey' | 'crossCheck'>>;
 
-/** The work for one key in a pass. `run` is absent if the key is already in sync. */
+/** The work to import one object key. `run` is absent if the key is already in sync. */
 interface KeyTask {
-  /** Where the pass can resume once this task and all earlier ones are done. */
+  /** Where the bucket's import can resume once this task and all earlier ones are done. */
   readonly position: Position;
   readonly counts?: Partial<PassCounts>;
   readonly run?: () => Promise<{ readonly counts: Partial<PassCounts> }>;
 }
 
-/** True when an operator waits for a pass that has not ended. */
+/** True while a scan of the import source that an operator requested is still unfinished. */
 export function isRequested({ request, last }: BucketImport): boolean {
   return request.id > (last?.id ?? 0);
 }
 
-/** True if the source has lost so many versions that its deletions are not mirrored (P2). */
+/** True if the source shrank so far below its peak that mirroring its deletions is unsafe (P2). */
 export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pass): boolean {
   const lost = acceptsDeletions ? 0 : peakVersions - counts.versions;
   const isEmptied = counts.versions === 0 && lost > SHRINK_VERSIONS_MAX * SHRINK_SHARE_MAX;
@@ -79,7 +79,7 @@ export async function runTimeSlice(
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Keep showing the last failure until the pass advances, since a retry may take long to fail.
+  // Keep showing the last failure until the import makes progress, as the retry may yet fail too.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -123,8 +123,8 @@ function isSamePosition(a: Pass, b: Pass): boolean {
 }
 
 /**
- * Returns the keys that the source lists inconsistently, after an operator-requested pass. Listing
- * by folder detects more omitted keys, so a pass with a flat listing keeps the earlier result.
+ * Returns the keys on which the import source's listings disagreed during the scan `pass`. A flat
+ * scan finds fewer omitted keys than one by folder, so it does not replace `record.omittedKeys`.
  */
 function verdictOf(
   bucket: BucketRecord,
@@ -138,13 +138,13 @@ function verdictOf(
   return { ...found, omittedKeys };
 }
 
-/** True when the pass lists the source folder by folder, instead of with one flat listing. */
+/** True if this import scan lists the source folder by folder, instead of in one flat listing. */
 function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
-  // The ListObjectsV2 cross-check misses noncurrent versions, so verify those by folder instead.
+  // Comparing with ListObjectsV2 cannot reveal omitted noncurrent versions; a folder walk can.
   return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
-/** Picks the pass to run. An operator's request preempts any pass but the initial bulk copy. */
+/** Picks which scan of the source to run. An operator's request preempts any but the first copy. */
 function passOf(record: BucketImport, startedMs: number): Pass {
   const { running, request, last } = record;
   if (running !== null && (last === null || running.id === request.id)) return running;
@@ -225,7 +225,7 @@ async function* crossCheckTasks(
     const found = await context.metadata.queryIndex(location.group, 'GetVersion', query, caller);
     const head = found?.head.isDeleteMarker === false ? found.head : null;
     if (head?.etag === etag && head.sizeBytes === sizeBytes) return { counts: {} };
-    // Skip a key whose import has a recorded problem. The last phase of this pass retries it.
+    // Skip a key whose import failed before. Such keys are retried at the end of the scan.
     if ((await recordOf(work, location))?.report !== undefined) return { counts: {} };
     const outcome = await syncKey(work, key, {
       depth: 'listing',
@@ -252,8 +252,8 @@ async function* keyTasks(
   const syncSkipped = async (key: string) => {
     if (!audit.skipped(key) && pass.crossCheck !== undefined) work.remarks.add(UNTRACKED);
     const outcome = await syncKey(work, key, options);
-    // Do not count keys that the source is known not to list, such as MinIO's `a/b` below an object
-    // `a`: the operator is told about those separately.
+    // Report an existing key as wrongly omitted from the source's listing, unless that is a known
+    // limitation with its own warning. For example, MinIO hides `a/b` if `a` is an object.
     const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
     audit.resolveSkipped(key, isListable && !(await isBelowMinioObject(work.there, key)));
     return outcome;
@@ -264,12 +264,12 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // On the first pass, a new key's import state is read only if writing the key is rejected.
+    // During the initial copy, save a read by assuming that a key we lack has no import record.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
     // Skip a key that failed before and is unchanged at the source. The retry phase handles it.
     if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
-    // If the key has a recorded problem, read it afresh: listings can miss what a HEAD finds.
+    // If importing the key failed before, query it directly: the listing may be incomplete.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
   };
   const syncLate = async (key: string, there: KeyView['there']) => {
@@ -308,7 +308,7 @@ async function* reportTasks(
   }
 }
 
-/** Merge-joins the source's keys with the local ones. Keys listed out of order go unmatched. */
+/** Merge-joins source and local keys. A key that the source lists late appears once per side. */
 async function* bothSides(
   work: BucketWork,
   pass: Pass,
@@ -356,7 +356,7 @@ export async function* keysHere(
   }
 }
 
-/** Yields the keys after `afterKey` that are closed to the import or have a recorded problem. */
+/** Yields the keys after `afterKey` whose import failed, or was stopped by a client's change. */
 export async function* importedKeys(
   { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
   { bucketId }: Pick<BucketRecord, 'bucketId'>,

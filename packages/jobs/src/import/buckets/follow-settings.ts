@@ -44,7 +44,7 @@ export async function followSettings(
   await documents.change(bucket, () => ({ settings, notes, quotaBytes }));
 }
 
-/** Puts or deletes a bucket setting. If it is rejected, deletes the old one and returns why. */
+/** Sets a bucket setting; null resets it. A rejected `document` also resets it, and returns why. */
 async function put(
   work: BucketWork,
   name: SettingName,

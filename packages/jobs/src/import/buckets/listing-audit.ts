@@ -1,12 +1,12 @@
 import type { Disagreements } from '../import-documents';
 import type { KeyView } from '../keys/sync-key';
 
-/** Limit on remembered keys that the source's listing skipped. Verification needs only one. */
+/** Most keys missing from the import source's listing that are tracked in memory. */
 const TRACKED_KEYS_MAX = 20_000;
-/** Maximum example keys per kind of disagreement, because the root group stores them. */
+/** Most example keys to store for each type of error found in the import source's listings. */
 const EXAMPLES_MAX = 5;
 
-/** Collects the keys on which the source's listings disagree during one time slice of a pass. */
+/** Collects the keys that an import source's listings wrongly omit or include. */
 export class ListingAudit {
   /** Local keys missing from the source's listing. True if a direct lookup found the key there. */
   readonly #skipped: Map<string, boolean>;
@@ -42,7 +42,7 @@ export class ListingAudit {
     else if (this.#skipped.has(key)) this.#skipped.set(key, true);
   }
 
-  /** Records a listed key as a phantom if looking it up found no version on either side. */
+  /** Records a key that the source listed, if neither the source nor we have a version of it. */
   resolveListed(key: string, { there, here }: KeyView): void {
     if (there.length + here.length === 0 && this.#phantoms.size < EXAMPLES_MAX)
       this.#phantoms.add(key);

@@ -26,7 +26,7 @@ export interface Opening extends Pick<ImportContext, 'metadata' | 'view'> {
   readonly signal: AbortSignal;
 }
 
-/** The settings of a bucket that can be imported; otherwise why it cannot. It changes nothing. */
+/** Returns a source bucket's settings, or the reason why it cannot be imported. Read-only. */
 export async function inspectBucket(
   { metadata, documents, source, signal }: Opening,
   name: string,
@@ -139,7 +139,7 @@ export async function closeBucket(
   if (bucket?.bucketId === bucketId) {
     const set = (configuration: string, document: string | null) =>
       metadata.root('SetBucketConfiguration', { name, bucketId, configuration, document });
-    // Set the quota only now: the source may exceed it, which would have stopped the import.
+    // Set the quota only after the import, which would fail if the source's data exceeded it.
     if (quotaBytes !== null && !('quota' in bucket.configurations))
       await set('quota', JSON.stringify({ bytes: quotaBytes }));
     await set('import', null);

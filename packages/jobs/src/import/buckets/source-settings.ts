@@ -1,4 +1,4 @@
-/** Reads the settings of a bucket at the source, as documents that our operations take. */
+/** Reads a bucket's settings from the import source, as bodies for S3 PutBucket* requests. */
 import { translateMinioBucketPolicy } from '@azimuth/iam';
 import { elementsOf, textOf, TRANSITION_CLASSES } from '@azimuth/s3-protocol';
 
@@ -31,7 +31,7 @@ const LEFT_OUT = [
   ['acl', /<Grant>.*<Grant>/s, 'the grants of the ACL are left out'],
 ] as const;
 
-/** The name of a setting in the operations of S3, without the verb. */
+/** A bucket setting, named like its S3 operations without the `Get`, `Put` or `Delete`. */
 export type SettingName =
   | 'BucketVersioning'
   | 'ObjectLockConfiguration'
@@ -116,7 +116,7 @@ function policyOf(
   return translated.policy ?? null;
 }
 
-/** Infers a CORS configuration by probing, since S3 does not expose MinIO's global setting. */
+/** Returns an allow-all CORS configuration if MinIO accepts a made-up `Origin`, or else null. */
 async function minioCors(
   source: SourceStore,
   bucket: string,
@@ -136,7 +136,7 @@ function encryptionOf(document: string | null, notes: string[]): string | null {
   return algorithm === '' ? null : SSE_S3;
 }
 
-/** Filters the lifecycle rules. A partly supported rule is dropped, so that it deletes nothing. */
+/** Keeps only the fully supported lifecycle rules: part of a rule might delete the wrong data. */
 function lifecycleOf(document: string | null, notes: string[]): string | null {
   const rules = elementsOf(document ?? '', 'Rule').flatMap(({ content: rule }) => {
     const reason = whyNotFollowed(rule);
@@ -161,7 +161,7 @@ function whyNotFollowed(rule: string): string | null {
   return isByTag ? 'it expires delete markers by a tag' : null;
 }
 
-/** Wraps XML `content` in the element `name` and, unless it is empty, a nested `inner`. */
+/** Returns `<name><inner>content</inner></name>`, without the inner tags if `inner` is ''. */
 function xml(name: string, inner: string, content: readonly string[]): string {
   return `<${name}>${inner === '' ? content.join('') : xml(inner, '', content)}</${name}>`;
 }

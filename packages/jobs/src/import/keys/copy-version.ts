@@ -44,7 +44,10 @@ const PARTS_MAX = 10_000;
 const PARTS_IN_PARALLEL = 4;
 const PAGE_LENGTH = 1_000;
 
-/** Copies one version. @throws SourceError; StoreError PRECONDITION_FAILED on a local change */
+/**
+ * Copies one version from the import source.
+ * @throws SourceError; StoreError PRECONDITION_FAILED if the key has changed in this cluster
+ */
 export async function copyVersion(
   work: BucketWork,
   location: ObjectLocation,

@@ -1,4 +1,4 @@
-/** Compares the versions of one key on both sides. Pure. */
+/** Compares a key's versions in the store being imported with those in this cluster. Pure. */
 import { isVersionId, SEQUENCES_PER_MS, SEQUENCES_PER_POSITION } from '@azimuth/records';
 import type { ImportedOrigin, VersionHead } from '@azimuth/records';
 import { wholeSeconds } from '@azimuth/s3-protocol';
@@ -6,7 +6,7 @@ import { wholeSeconds } from '@azimuth/s3-protocol';
 import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
 import type { SourceEntry } from '../source/source-listing';
 
-/** Older source timestamps are ordered as this time (2004), as the index has a lower bound. */
+/** Floor (2004) for the timestamps that order imported versions, to keep their sort keys valid. */
 const POSITION_MS_MIN = 1.1e12;
 const LATE = 'the source got it after a client had changed the key here';
 const POSITIONS_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
@@ -33,14 +33,14 @@ export interface Pair {
 }
 
 export interface KeyPlan {
-  /** Versions to copy, newest first, so that the current version is always right. */
+  /** Versions to copy. Newest first, so that readers never see an old one as current meanwhile. */
   readonly additions: readonly Addition[];
   readonly pairs: readonly Pair[];
   /** The ids of source versions that should be copied but cannot be. `problems` says why. */
   readonly rejectedIds: readonly string[];
   /** Imported versions to delete because the source no longer lists them, oldest first. */
   readonly removals: readonly VersionHead[];
-  /** True if versions deleted at the source stay, because a client changed the key here. */
+  /** True if source deletions are not applied, because a client changed the key in this cluster. */
   readonly keepsDeleted: boolean;
   readonly problems: readonly string[];
 }
@@ -80,7 +80,7 @@ export function planKey(sides: KeySides): KeyPlan {
   return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
-/** The source's versions of a key that belong in the import: none after a local write (K1). */
+/** Selects a key's source versions to import, omitting those newer than a client's write (K1). */
 function slotsOf(
   sides: KeySides,
   ownedMs: number,
@@ -98,8 +98,10 @@ function slotsOf(
       slots.push({ entry, head, position: positionOf(head) });
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
-      // Report a late write at the source, unless it is an echo: a version that we replicated
-      // there. If clients have deleted versions here, entries older than an echo may be echoes too.
+      // The source got this version after a client changed the key here. Report that conflict,
+      // unless it is an echo: a version that we replicated to the source. An echo whose original
+      // was deleted here is unrecognizable, so after a deletion skip all that are older than an
+      // echo.
       if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
       isBelowEcho ||= isEcho;
     } else if (!isOwn) {
@@ -114,8 +116,8 @@ function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry)
 }
 
 /**
- * Plans the copy of a version that is missing here, or reports why it cannot be imported. Plans
- * nothing for a key that a client's change has closed to the import.
+ * Plans the copy of a source version that this cluster lacks, or reports why it cannot be imported.
+ * Plans nothing once a client has changed the key in this cluster.
  */
 function newSlot(
   entry: SourceEntry,
@@ -135,7 +137,7 @@ function reject(entry: SourceEntry, reason: string, { problems, rejectedIds }: F
   rejectedIds.push(entry.versionId);
 }
 
-/** Compares content and, for the `null` version, the time in whole seconds, as HEAD reports it. */
+/** Compares id, ETag and size. Overwrites reuse the id `null`, so its time is compared too. */
 export function isSameVersion(entry: SourceEntry, head: VersionHead): boolean {
   const hasSameTime = wholeSeconds(entry.lastModifiedMs) === wholeSeconds(head.lastModifiedMs);
   return (
@@ -158,7 +160,7 @@ export function about({ versionId }: { readonly versionId: string }, problem: st
   return `version ${versionId}: ${problem}`;
 }
 
-/** The ids and ETag under which a local version may appear if replicated to the import source. */
+/** The version ids and ETag that identify our own version's replica in the store we import from. */
 function echoesOf({ versionId, etag, replication = {} }: VersionHead): string[] {
   const copyIds = Object.values(replication).flatMap(({ copyIds = [] }) => copyIds);
   return [...(versionId === 'null' ? [] : [versionId]), etag, ...copyIds];
@@ -174,7 +176,7 @@ function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: K
   return isStepBack ? 'the source has gone back to an older object; we keep the newer one' : null;
 }
 
-/** Positions each new version as near its timestamp as the source's listing order allows (K2). */
+/** Gives each new version a sort key: its timestamp, adjusted to keep the source's order (K2). */
 function assignPositions(
   slots: readonly VersionSlot[],
   { here, nowMs }: KeySides,
@@ -187,7 +189,7 @@ function assignPositions(
   let [below, floor] = [0, 0];
   for (const slot of slots.toReversed()) {
     if (slot.head === undefined) {
-      // The source's latest version must sort above all imported ones, even those it has deleted.
+      // Order the source's current version as newer than every version imported earlier.
       if (slot === slots[0] && top !== undefined) below = Math.max(below, positionOf(top));
       const timeMs = Math.max(POSITION_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
       slot.position = Math.max(Math.floor(timeMs) * POSITIONS_PER_MS, below + 1);

@@ -45,14 +45,14 @@ const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
 const EXISTS_SINCE_APPLY_VERSION = 28;
 const PAGE_VERSIONS = 100;
-/** Maximum versions whose lock is checked at the source while a client waits. */
+/** Most versions of a key whose Object Lock a client request rechecks at the import source. */
 const LOCK_CHECKS_MAX = 20;
 const KEPT =
   'a key that a client has changed here keeps the versions that the source deletes later';
 const BEHIND = 'it has other tags or a stronger lock at the source, but a client has the key here';
 const GONE = 'the source has deleted it, and it is still here';
 
-/** An empty problem report. It makes the next pass visit a key that the source may not list. */
+/** Stored for a key to make the background import visit it, even if the source never lists it. */
 export const UNSEEN: KeyReport = { problems: [], stamp: '', attempts: 0, retryMs: 0 };
 
 /** A key's versions at the import source (`there`) and in this cluster (`here`). */
@@ -68,13 +68,13 @@ export interface SyncOptions {
   /** True to delete imported versions once a second look confirms that the source lacks them. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** True for a client's request. It stores no problem report, so clients cannot flood them. */
+  /** True if a client request caused the sync. Problems then go unrecorded, to prevent flooding. */
   readonly isForClient?: boolean;
 }
 
 export interface KeyOutcome extends Pick<KeyPlan, 'rejectedIds'> {
   readonly counts: PassCounts;
-  /** True when a version that belongs here could not be copied. */
+  /** True when a source version that should be imported could not be copied. */
   readonly isIncomplete: boolean;
   /** The key's versions at the source and in this cluster, as of the last attempt. */
   readonly view: KeyView;
@@ -108,7 +108,7 @@ export async function syncKey(
   return { counts, isIncomplete, rejectedIds, view: attempt.view };
 }
 
-/** True when a listing alone shows that there is work, or something to report. */
+/** True if the key has a problem to report, or its versions differ from the import source's. */
 export function needsWork({
   additions,
   removals,
@@ -219,7 +219,7 @@ class Attempt {
     }
   }
 
-  /** Rereads by HEAD each listed ETag that is empty, differs from ours, or whose copy failed. */
+  /** Rechecks by HEAD the source's ETags that are empty, differ from ours, or are being retried. */
   async #confirmEtags(isRetry: boolean): Promise<SourceEntry[]> {
     const ours = new Map(this.view.here.map(({ versionId, etag }) => [versionId, etag]));
     const confirmed = [];
@@ -232,7 +232,7 @@ class Attempt {
     return confirmed;
   }
 
-  /** Runs a step. Records a failure that concerns only this version, and returns false for it. */
+  /** Runs `step`. On an error that concerns only this version, records it and returns false. */
   async #step(version: { versionId: string }, step: () => Promise<void>): Promise<boolean> {
     try {
       await step();
@@ -254,8 +254,8 @@ class Attempt {
   }
 
   /**
-   * If a key's oldest version is dated in the future, marks it as existing since the bucket's
-   * creation. Otherwise a point-in-time restore would take the key for a new one, and delete it.
+   * If the import source dates a key's oldest version in the future, marks it as existing since the
+   * bucket's creation. Otherwise a point-in-time restore would delete the key as too new.
    */
   #dated({ entry, origin }: Addition): Addition {
     const { bucket, context } = this.#work;
@@ -278,10 +278,10 @@ class Attempt {
   }
 
   #depthOf({ entry }: Pair, newerCount: number): Depth {
-    // Only a byte comparison can clear a problem that an earlier attempt reported.
+    // An earlier import of this key reported a problem, so recheck it fully, byte for byte.
     if ((this.view.record?.report?.attempts ?? 0) > 0) return 'bytes';
     const { depth, isForClient = false } = this.#options;
-    // Recheck Object Lock for a client's request: the source may have locked the version since.
+    // The source may have locked the version after we copied it, so recheck for client requests.
     const mayBeLocked = this.#work.there.hasObjectLock && entry.marks === undefined;
     return isForClient && mayBeLocked && newerCount < LOCK_CHECKS_MAX ? 'headers' : depth;
   }
@@ -323,7 +323,7 @@ class Attempt {
   }
 }
 
-/** Returns the source's versions, the newest with the timestamp of our imported copy, if any. */
+/** Returns `there`. If its newest version was already imported, it gets our copy's timestamp. */
 function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here']): SourceEntry[] {
   if (served === undefined) return [];
   const copy = here.find((head) => head.isImported === true && hasSameContent(served, head));
@@ -343,8 +343,8 @@ function problemOf(error: unknown): string {
 }
 
 /**
- * True if an imported version needs the source's attributes. Once a client has changed the version
- * here, only a stronger Object Lock at the source counts.
+ * True if an imported version's attributes must be updated from the source store. If a client has
+ * changed our copy, it is updated only when the source has a stronger Object Lock.
  */
 function isBehind(head: VersionHead, wanted: SourceAttributes): boolean {
   if (head.changed === undefined) return !hasAttributes(head, wanted);
@@ -390,7 +390,7 @@ async function requireSource({ there: { source, name, signal } }: BucketWork): P
   ).next();
 }
 
-/** Returns our versions of a key, newest first. */
+/** Returns a key's versions in this cluster (the import's destination), newest first. */
 export function versionsHere(
   { context: { metadata, view }, caller }: BucketWork,
   { address, key }: ObjectLocation,

@@ -15,11 +15,11 @@ export const ENTRY_BYTES = 8 * 1024;
 const TAGS_MAX = 10;
 
 export interface MarkedVersion extends ListedVersion {
-  /** The version's tags and lock, which only MinIO lists. Null if that listing lacked them. */
+  /** Tags and Object Lock from MinIO's extended listing. Null if it omitted this version's. */
   readonly marks?: Marks | null;
 }
 
-/** A version's tags and lock from MinIO's listing. The lock fields have the header format. */
+/** A version's tags and Object Lock from MinIO's listing, the latter as in S3 header values. */
 interface Marks {
   readonly tags: string;
   readonly mode: string;
@@ -43,7 +43,7 @@ export async function withMarks(
   try {
     const query = { ...call.query, metadata: 'true' };
     const { body } = await source.send({ ...call, query }, signal);
-    // Split at every start tag, so that an injected element cannot hide a real one.
+    // Split at every start tag, so that XML injected by a tenant cannot hide a real version.
     const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES_MAX + 2);
     for (const fields of versions.length > PAGE_ENTRIES_MAX ? [] : versions) {
       const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));

@@ -1,6 +1,6 @@
 /**
- * Listings of the source. MinIO ends a resumed listing early without an error, so its end counts
- * only after a second request has brought nothing new.
+ * Lists the import source. MinIO can wrongly report a continued listing as complete, so we ask once
+ * more after the last page, and stop only if that returns nothing new.
  */
 import { isDeepStrictEqual } from 'node:util';
 
@@ -29,10 +29,9 @@ const RELISTED_PAGE_ENTRIES = 769;
 /** How many subfolders of one folder a walk remembers. Beyond that, it may visit one twice. */
 const FOLDERS_MAX = 20_000;
 
-/** A version or a delete marker of the source. */
 export type SourceEntry = MarkedVersion;
 
-/** A source key and its versions, newest first, truncated to `VERSIONS_PER_KEY_MAX` + 1. */
+/** A source key's versions, newest first. More than `VERSIONS_PER_KEY_MAX` means truncated. */
 export interface SourceKey {
   readonly key: string;
   readonly versions: readonly SourceEntry[];
@@ -68,7 +67,7 @@ export async function* listPages(
   });
 }
 
-/** Yields the pages of ListObjectsV2, whose tokens depend on no order or encoding of the keys. */
+/** Yields the ListObjectsV2 pages of a source bucket, from `start` on. */
 export function listCurrentObjects(
   source: SourceStore,
   { bucket, start }: { readonly bucket: string; readonly start: ListCursor | null },
@@ -135,8 +134,8 @@ export async function* listKeys(
 }
 
 /**
- * Orders the versions of a key. The listed order counts, with two exceptions: the latest version
- * is first, and a null version at the end is placed by its time. SeaweedFS always lists it last.
+ * Keeps a key's versions in their listed order, except that the one marked latest goes first, and a
+ * trailing `null` version is placed by its time, because SeaweedFS always lists it last.
  */
 function newestFirst(listed: readonly SourceEntry[]): readonly SourceEntry[] {
   const last = listed.at(-1);
@@ -184,8 +183,7 @@ async function* listEntries(
     }
   }
   if (delimiter === undefined || pagesCount === 1 || walked.size >= FOLDERS_MAX) return;
-  // List again with another page size, because SeaweedFS omits a folder at a page boundary. The
-  // ListObjectsV2 listing would also miss that folder if all its keys are deleted.
+  // List again with another page size, because SeaweedFS omits a folder at a page boundary.
   for await (const page of listPages(source, { ...rest, limit: RELISTED_PAGE_ENTRIES }, signal))
     for (const key of newFoldersOf(page)) yield* below(key);
 }

@@ -87,7 +87,7 @@ export class SourceStore {
     return response;
   }
 
-  /** Sends a HEAD that depends on no tenant data, and returns the headers whatever the status. */
+  /** Sends a HEAD for a made-up object, and returns the response headers whatever the status. */
   async probe(signal: AbortSignal): Promise<SourceHeaders> {
     const call = { method: 'HEAD', bucket: `azimuth-${this.#clusterId}`, key: 'probe' } as const;
     const { headers } = await this.send(call, signal).catch((error: unknown) => {
@@ -111,8 +111,8 @@ export class SourceStore {
   }
 
   /**
-   * Reads a subresource of an object, such as its tags; empty when there is none. A store that does
-   * not know the subresource may send the object instead, which is then not downloaded.
+   * Reads an object's subresource, such as its tags; empty if there is none. Also empty if
+   * `isObject` finds that the store ignored the subresource and is sending the object itself.
    */
   async findOfObject(
     call: SourceCall,
@@ -216,7 +216,7 @@ function isInvalidHttp(cause: unknown): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.code?.startsWith('HPE_') === true;
 }
 
-/** True if the error means "not set" or "unsupported". MinIO returns 400 for a missing lock. */
+/** True if the error means that the requested setting is not set, or is not supported. */
 function isAbsence({ status, code }: SourceError): boolean {
   if (code === 'NoSuchBucket') return false;
   return [404, 405, 501].includes(status) || code === 'NoSuchObjectLockConfiguration';

@@ -25,7 +25,7 @@ export interface SourceBucket {
   readonly source: SourceStore;
   readonly name: string;
   readonly hasObjectLock: boolean;
-  /** This cluster's region, under which imported legal holds are recorded. */
+  /** This cluster's region. An imported legal hold counts as placed by this region. */
   readonly region: string;
   readonly signal: AbortSignal;
 }
@@ -40,8 +40,8 @@ export interface SourceHead {
 }
 
 /**
- * False for a key that MinIO or a proxy may normalize to another. Access was authorized for this
- * exact key, so it is requested only if a listing has shown it.
+ * False for a key like `a/../b`, which the import source or a proxy may normalize. Fetch such a key
+ * only if the source lists it, or a client could get an object that it may not read.
  */
 export function isPlainKey(key: string): boolean {
   return !/^\/|\/\/|(?:^|\/)[\s\u0085]*\.\.?[\s\u0085]*(?:\/|$)|__XLDIR__/.test(key);
@@ -114,7 +114,7 @@ async function listedVersionsOf({ source, name, signal }: SourceBucket, key: str
   return [];
 }
 
-/** Returns the entry with the ETag of its HEAD. SeaweedFS and Swift list another one, or none. */
+/** Replaces the listed ETag with that from HEAD. SeaweedFS and Swift list a wrong one, or none. */
 export async function withServedEtag(
   bucket: SourceBucket,
   entry: SourceEntry,
@@ -139,7 +139,7 @@ export function callFor({ name }: SourceBucket, entry: SourceEntry, query = {}):
   return { bucket: name, key: entry.key, query: { ...query, versionId: idOf(entry) ?? undefined } };
 }
 
-/** Reads bytes of a version; all of them without `range`. Rejects when it has other bytes now. */
+/** Reads a version, or a range of it, from the import source. Rejects if its ETag has changed. */
 export function readVersion<Result>(
   bucket: SourceBucket,
   entry: SourceEntry,

@@ -5,7 +5,7 @@ import { BROKER_TIMEOUT_MS, credentialsOf, MessageRefused } from './broker';
 import type { Broker, BrokerAddress } from './broker';
 
 const FINAL_STATUSES = [400, 413, 415, 422];
-/** Maximum webhook response to drain. A longer one still counts, but closes the connection. */
+/** Most response bytes to read. Beyond that we close the connection, and go by the status code. */
 const RESPONSE_BYTES_MAX = 64 * 1024;
 
 /** POSTs each message. `USER:PASSWORD@` in the URL is basic authentication, `:TOKEN@` a bearer. */

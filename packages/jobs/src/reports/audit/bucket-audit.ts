@@ -67,7 +67,7 @@ export interface AuditSchedule {
 }
 
 interface AuditAccess extends Pick<DeliveryContext, 'metadata' | 'view' | 'clock'> {
-  /** Returns the cached IAM identities. If absent, they are fetched from the root leader. */
+  /** Returns cached IAM identities. Without this callback, the audit queries the root leader. */
   readonly identities?: () => IdentitySnapshot;
   readonly signal?: AbortSignal;
 }
@@ -146,7 +146,7 @@ export async function* auditBuckets(
           (name) => targets.find(name, accountId) === null,
         ),
       }));
-      // Use all grants, not the report's truncated list, so that a padded policy cannot hide one.
+      // Audit all grants: `facts` has only a truncated list, which could omit a dangerous one.
       const findings = await task.run(() => findingsOf({ ...facts, reach: grants }, baseline));
       yield { ...facts, findings };
     }

@@ -67,7 +67,7 @@ export interface BucketFinding {
 const api = (command: string, bucket: string, more = ''): string =>
   `aws s3api ${command} --bucket ${bucket} ${more}`.trim();
 
-/** The command that gives a setting the wanted value. */
+/** For each audited bucket setting, builds the shell command that sets it to `wanted`. */
 const FIXES: {
   readonly [Name in keyof Settings]: (bucket: string, wanted: Settings[Name]) => string;
 } = {
@@ -272,7 +272,7 @@ function isNearlyUsed(quota: Quota, used: Amount): boolean {
   return exceedsQuota(quota, used, { bytes: used.bytes / 9, versions: used.versions / 9 });
 }
 
-/** Recommended settings. Unless the baseline covers one, a deviation is a low-severity finding. */
+/** Recommended settings. A deviation is a low-severity finding, unless an operator rule applies. */
 const ADVISED: Partial<Settings> = {
   versioning: 'enabled',
   recoveryWindow: true,
@@ -280,7 +280,7 @@ const ADVISED: Partial<Settings> = {
   acls: false,
 };
 
-/** The operator's required bucket settings. For each setting, the last matching rule wins. */
+/** Required bucket settings, by bucket name pattern. Later rules override earlier ones. */
 export const baselineSchema = z.strictObject({
   rules: z
     .array(

@@ -16,7 +16,7 @@ interface Holder {
 
 interface Policy {
   readonly hasDeny: boolean;
-  /** Where the policy is attached, and to whom it applies there. Never empty. */
+  /** One entry per attachment of the policy: its description and whom it covers. Never empty. */
   readonly attachments: { readonly why: string; readonly members: Holder['members'] }[];
 }
 
@@ -38,14 +38,14 @@ export class IdentityReach {
   /** Compiles policies without caching them, because each is compiled only once. */
   readonly #compiler = new PolicyCache(0);
   readonly #managed = new Map<string, Policy>();
-  /** Allow rules by resource ARN prefix; see `scopesOf`. */
+  /** The policies' `Allow` statements, indexed by resource ARN prefix. */
   readonly #rules = new Map<string, Rule[]>();
 
   constructor(identities: IdentitySnapshot) {
     this.#identities = identities;
   }
 
-  /** Fills the index. Yields after each short step, so that the caller can pause. */
+  /** Indexes the account's IAM policies by resource. Yields often, so that the caller can pause. */
   *load(accountId: string): Generator<void> {
     const [identities, prefix] = [this.#identities, identityName(accountId, '')];
     const holders = new Map<object, Holder>();
@@ -73,7 +73,7 @@ export class IdentityReach {
     }
   }
 
-  /** Yields each principal with each rule that may allow it something, the narrowest scope first. */
+  /** Yields the principals whose policies may allow access to `bucket`, once per matching rule. */
   *of(bucket: string): Generator<Reach> {
     const objects = `arn:aws:s3:::${bucket}/`;
     for (let { length } = objects; length >= 0; length -= 1)

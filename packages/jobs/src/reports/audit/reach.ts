@@ -2,7 +2,7 @@
 import { matchesPattern } from '@azimuth/iam';
 import type { Statement } from '@azimuth/iam';
 
-/** Maximum conditions, denials and boundaries listed per rule. Each principal repeats the list. */
+/** Most conditions, denials and permissions boundaries that the audit lists for one grant. */
 const LIMITS_MAX = 8;
 const LABEL_LENGTH_MAX = 128;
 const MORE_LIMITS = 'and more';
@@ -34,7 +34,7 @@ export interface Reach {
   readonly who: string;
   /** The principal's account. Absent for everybody and for services. */
   readonly accountId?: string | undefined;
-  /** The rights granted. Empty if the rule allows only actions outside `ACTIONS`. */
+  /** The rights granted. Empty if the grant covers only actions that the audit does not track. */
   readonly rights: readonly Right[];
   readonly why: string;
   /** Conditions, denials and boundaries that may narrow the access. */
@@ -56,7 +56,7 @@ export function conditionsOf({ conditions }: Statement): readonly string[] {
   return firstLimits(conditions.map(({ key }) => `a condition on ${truncateLabel(key)}`));
 }
 
-/** Deduplicates and truncates a grant's restrictions. Omitting some never hides any access. */
+/** Deduplicates and shortens the list of restrictions that an access report shows for a grant. */
 export function firstLimits(limits: readonly string[]): readonly string[] {
   const distinct = [...new Set(limits)];
   return distinct.length > LIMITS_MAX ? [...distinct.slice(0, LIMITS_MAX), MORE_LIMITS] : distinct;

@@ -20,8 +20,8 @@ const RUN_PREFIX = 'inventory-run/';
 /** Delay before an inventory runs again after its outcome could not be stored. */
 const UNSTORED_PAUSE_MS = 10_000;
 /**
- * Storing an inventory's outcome makes every node reload all inventories of its bucket. So a bucket
- * with more than `fromInventories` of them then pauses for `msForEach` per inventory.
+ * Saving a run's outcome makes every node reload all inventory configurations of the bucket. If it
+ * has more than `fromInventories`, the job sleeps `msForEach` times their number after a save.
  */
 const PAUSE = { fromInventories: 16, msForEach: 5 };
 const RETRY_MS = { first: 2_000, max: 3_600_000 };
@@ -129,7 +129,7 @@ export class InventorySchedule {
       if (length > PAUSE.fromInventories) await clock.sleep(PAUSE.msForEach * length, signal);
     } catch (error) {
       if (hasCode(error, 'CANCELLED')) return;
-      // Each retry reruns the inventory, so wait longer after a lasting 4xx error such as a quota.
+      // A 4xx error, such as an exceeded quota, is likely to persist, so use the longest delay.
       const pauseMs = toS3Error(error).status < 500 ? RETRY_MS.max : UNSTORED_PAUSE_MS;
       this.#dueTimesOf(view.knownBucket(name) ?? bucket).set(id, clock.wallMs() + pauseMs);
       logger.warn(

@@ -29,7 +29,7 @@ export function parseInventory(root: XmlElement, source: BucketRecord) {
   );
   const [encryption] = elementsAt(root, 'Destination', 'S3BucketDestination', 'Encryption');
   const fields = elementsAt(root, 'OptionalFields', 'Field').map((field) => field.text);
-  /** The inventory's destination. Its key is the prefix of all files (I-2). */
+  /** Where the report files go. `key` is the common prefix of their object keys (I-2). */
   const delivery: Delivery = {
     service: 's3.amazonaws.com',
     source,

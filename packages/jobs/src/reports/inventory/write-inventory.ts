@@ -25,8 +25,8 @@ export interface WrittenInventory {
 }
 
 /**
- * Lists a bucket as it was at one moment, and delivers the files of I-2. The checksum comes last,
- * so it tells readers that the inventory is complete.
+ * Writes an S3 Inventory report (I-2) from a snapshot of a bucket. The manifest's checksum file is
+ * written last, so its presence tells readers that the report is complete.
  *
  * @throws as `scanSnapshot` and `deliver`
  */
@@ -90,7 +90,7 @@ async function* batchesOf(
   const { bucketId, owner } = delivery.source;
   const batch: Row[] = [];
   let characters = 0;
-  // Build rows in time slices: an expiration date may need a thousand lifecycle rules.
+  // Share the CPU with requests: building one row may evaluate a thousand lifecycle rules.
   const task = schedulerOf(context.clock).background(owner, signal);
   for await (const { versions } of scanSnapshot(context, { bucketId, prefix }, signal)) {
     for (const { head, isLatest, isDeleteMarker } of versions) {

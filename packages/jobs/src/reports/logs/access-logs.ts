@@ -78,7 +78,7 @@ export class AccessLogs {
     ];
   }
 
-  /** Returns a delivery task for each access log file that is due or, with `isAll`, for each. */
+  /** Returns a delivery task for each access log file that is due. `isAll` treats all as due. */
   due(isAll = false): readonly Partition[] {
     const nowMs = this.#reports.context.clock.monotonicMs();
     return [...this.#files.values()]
@@ -91,7 +91,7 @@ export class AccessLogs {
       }));
   }
 
-  /** Delivers the due files, or all of them, directly. For use after the job has stopped. */
+  /** Delivers the log files that are due, or all. For use once background delivery has stopped. */
   async flush(signal: AbortSignal, isAll = false): Promise<void> {
     const slots = new FairSemaphore({ permits: DELIVERY_SLOTS });
     const deliveries = this.due(isAll).map((delivery) =>

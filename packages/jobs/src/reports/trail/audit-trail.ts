@@ -20,7 +20,7 @@ import { isDataEvent, isReadOnly, isTrailProbe, privilegedEvent, trailEvent } fr
 import { TrailOutbox } from './trail-outbox';
 import type { Pending } from './trail-outbox';
 
-/** Target length of a trail file. Brokers reject messages above 1 MiB by default. */
+/** Target size of an audit log file. It must fit a message broker's usual limit of 1 MiB. */
 const FILE_LENGTH = 256 * 1024;
 const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
 const ANCHORS_MAX = 5_000;
@@ -28,14 +28,14 @@ const NO_ACCOUNT = '';
 export const TRAIL_NAME = 'default';
 
 export interface TrailSettings {
-  /** Identifies the destination. When it changes, the gateways start new hash chains. */
+  /** Identifies the destination. A new id makes each gateway start a new hash-chained audit log. */
   readonly trailId: string;
   readonly destination:
     | { readonly bucket: ChosenBucket }
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
-  /** Incremented to test the audit trail. Each gateway that can write the trail reports it back. */
+  /** Incremented to test the audit trail. Gateways that can write the trail echo the value. */
   readonly probe: number;
 }
 
@@ -51,13 +51,13 @@ interface Chain {
   readonly id: string;
   readonly trailId: string;
   end: ChainEnd;
-  /** The last audit trail probe that was acknowledged, after delivering any pending events. */
+  /** Sequence number of the last "can you write the audit log?" test that this gateway passed. */
   probe: number;
-  /** The file being delivered. A retry sends the same text, so the chain never forks. */
+  /** The audit file being delivered. Retries resend it unchanged, or the hash chain would fork. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
 }
 
-/** Collects the audit events of one gateway in memory, and delivers them as a chain of files. */
+/** Buffers one gateway's audit events in memory, and delivers them as hash-chained files. */
 export class AuditTrail {
   readonly #reports: ReportContext;
   readonly #documents: ReturnType<typeof trailDocuments>;
@@ -67,10 +67,10 @@ export class AuditTrail {
   #droppedEvents = 0;
   /** When the waiting events must be delivered, by the monotonic clock. */
   #dueMs = Infinity;
-  /** The last trail settings seen, kept so that turning the trail off loses no events. */
+  /** The last settings seen, used to deliver the remaining events after auditing is turned off. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
-  /** The admin events claimed from the cluster's shared outbox, and now queued in `#waiting`. */
+  /** Audit events of admin calls that bypassed the gateways, which this gateway will deliver. */
   #claimed: Pending | null = null;
 
   constructor(reports: ReportContext, intervalMs: number) {
@@ -79,7 +79,7 @@ export class AuditTrail {
     this.#intervalMs = intervalMs;
   }
 
-  /** The trail settings for a request, or null. The call that ends the trail is still recorded. */
+  /** The audit settings, or null if off. The request that turns auditing off gets the old ones. */
   #settingsFor({ operation, notes }: ServedRequest): TrailSettings | null {
     const isLast = operation === 'RemoveAuditTrail' && notes.errorCode === undefined;
     return this.#documents.settings.all().get(TRAIL_NAME) ?? (isLast ? this.#settings : null);
@@ -120,8 +120,8 @@ export class AuditTrail {
   }
 
   /**
-   * Writes the buffered audit events if they are due or the gateway is stopping (`isLast`). Also
-   * acknowledges the liveness probe that audit trail verification sends.
+   * Writes the buffered audit events if they are due or the gateway is stopping (`isLast`). If a
+   * test of the audit trail was requested, also reports that this gateway can write it.
    */
   async flush(signal: AbortSignal, isLast = false): Promise<void> {
     const { count, logger } = this.#reports;
@@ -158,7 +158,7 @@ export class AuditTrail {
 
   async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // Claim no more shared audit events while our deliveries fail: another gateway may succeed.
+    // While our audit log writes fail, leave the cluster-wide event queue to other gateways.
     if (this.#claimed !== null || this.#chain?.unsent != null) return;
     this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
     if (this.#claimed === null) return;
@@ -176,7 +176,7 @@ export class AuditTrail {
     for (let left = this.#waiting.length; left > 0;) {
       chain.unsent ??= this.#nextFile(chain);
       const { end, records, droppedEvents } = chain.unsent;
-      // Record the file's hash before sending it, so a crash leaves no file that looks forged.
+      // Record the hash first: after a crash, a file without a recorded hash would look forged.
       await this.#anchor(chain, end, false);
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');
@@ -247,8 +247,8 @@ export class AuditTrail {
         signal,
       );
     } else if ('directory' in destination) {
-      // Never write into this server's data. The server that accepted the destination may have
-      // other data paths, or run release 1.0, which did not check them.
+      // Never write into this server's data directories. The destination may have been configured
+      // through a server with other data paths, or under release 1.0, which had no such check.
       if (this.#reports.isReservedPath?.(destination.directory) === true)
         throw invalidArgument(`${destination.directory} is reserved for the data of this server`);
       await this.#reports.files.mkdir(join(destination.directory, day), {

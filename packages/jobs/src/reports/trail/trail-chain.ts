@@ -19,7 +19,7 @@ export interface ChainAnchor extends ChainEnd {
   readonly trailId: string;
   /** True once the gateway has closed this audit log hash chain. It stays false after a crash. */
   readonly isClosed: boolean;
-  /** The last liveness probe that the gateway has acknowledged. */
+  /** Sequence number of the last "can you write the audit log?" test that the gateway passed. */
   readonly probe: number;
 }
 
@@ -41,8 +41,9 @@ export function nextTrailFile(
 type NamedText = readonly [name: string, text: string];
 
 /**
- * Finds the files that are missing or changed. Files may come in any order, and more than once.
+ * Finds missing or changed audit log files. Files may come in any order, and more than once.
  *
+ * @param anchors the trusted end of each hash chain, by chain id
  * @param isExpected false for a file that may be missing, for example because it has expired.
  */
 export async function verifyTrail(
@@ -88,10 +89,10 @@ export async function verifyTrail(
 }
 
 /**
- * Finds gateways that have stopped writing the audit trail. A live gateway copies the counter
- * `probe` into the anchor of its latest hash chain, so an open chain with a lower value has
- * stopped.
+ * Finds gateways that stopped writing the audit trail without a clean shutdown.
  *
+ * @param anchors the recorded end of each hash chain of audit files; one gateway writes a chain.
+ * @param probe a counter that working gateways echo in their anchor. A lower one means stopped.
  * @param isExpected false for a time outside the period being verified.
  */
 export function findStops(

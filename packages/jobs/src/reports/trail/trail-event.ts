@@ -18,7 +18,7 @@ const IDENTITY_TYPES = {
 };
 const PARAMETERS = ['versionId', 'uploadId', 'partNumber', 'prefix', 'id'];
 const HEADERS = ['x-amz-acl', 'x-amz-copy-source', 'x-amz-bypass-governance-retention'];
-/** Maximum bytes of a request document in an event: the size of the largest bucket policy. */
+/** Most bytes of a request body kept in an audit event. The largest bucket policy fits. */
 const DOCUMENT_BYTES_MAX = 20 * 1024;
 const OBJECTS_BYTES_MAX = 200 * 1024;
 
@@ -30,7 +30,7 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
-/** True for a successful probe by the audit trail's verifier, which must not itself be audited. */
+/** True for a successful `ProbeAuditTrail` call, which tests audit logging and is not logged. */
 export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
   return operation === 'ProbeAuditTrail' && errorCode === undefined;
 }
@@ -93,7 +93,7 @@ export function trailEvent(
   };
 }
 
-/** A mutating admin call whose caller has proven the cluster secret instead of an access key. */
+/** A mutating admin call that was authenticated by the cluster secret, not by an access key. */
 export interface PrivilegedCall {
   readonly operation: string;
   readonly parameters: Readonly<Record<string, string>>;
@@ -121,7 +121,7 @@ export function privilegedEvent(call: PrivilegedCall & Omit<EventContext, 'owner
   };
 }
 
-/** A request's objects, truncated: an event too large for its receiver would block the trail. */
+/** Truncates an audit event's object list: an event too large to deliver would block later ones. */
 function listedObjects(all: readonly TouchedObject[]): object {
   let sizeBytes = 0;
   const objects = all.filter(

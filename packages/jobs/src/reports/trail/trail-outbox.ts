@@ -8,14 +8,14 @@ import type { PrivilegedCall } from './trail-event';
 const NAME = 'default';
 /** Maximum bytes of queued audit events (several hundred): half the metadata record size limit. */
 const OUTBOX_BYTES_MAX = 128 * 1024;
-/** How long a gateway's claim on the outbox lasts before another may take over. */
+/** How long one gateway has to deliver the queued audit events before another may take over. */
 const CLAIM_MS = 60_000;
 
 export interface Pending {
   readonly calls: readonly (PrivilegedCall & { eventId: string; timeMs: number })[];
   /** The number of audit events dropped because the outbox was full. The trail reports it. */
   readonly droppedEvents: number;
-  /** When a gateway began to deliver, by its wall clock. */
+  /** When a gateway claimed these audit events for delivery, by its wall clock. */
   readonly claimedMs?: number;
 }
 
@@ -41,8 +41,8 @@ export class TrailOutbox {
   }
 
   /**
-   * Returns all events, unless there are none or another gateway is delivering them. They stay
-   * until `remove`, so a crash can repeat an event, with the same id, but cannot lose it.
+   * Claims the queued audit events for delivery; null if there are none or another gateway has
+   * them. They stay queued until `remove`, so a crash can duplicate an event but not lose it.
    */
   async claim(nowMs: number): Promise<Pending | null> {
     const isFree = (pending: Pending | null | undefined): pending is Pending =>
@@ -57,7 +57,7 @@ export class TrailOutbox {
     return claimed;
   }
 
-  /** Removes the claimed events after their delivery, and ends the claim. */
+  /** Removes delivered audit events from the queue, and lets any gateway deliver the rest. */
   async remove(claimed: Pending): Promise<void> {
     const ids = new Set(claimed.calls.map(({ eventId }) => eventId));
     await this.#documents.update(NAME, (before) => {

@@ -24,7 +24,7 @@ import {
   TRANSITION_CLASSES,
 } from './storage-class';
 
-/** The rule id of an action that the storage class causes, without a lifecycle rule. */
+/** The rule id of an action that no lifecycle rule caused, such as Intelligent-Tiering moves. */
 const NO_RULE = '';
 const ANYWHERE: LifecycleCondition = { place: 'any' };
 
@@ -33,7 +33,7 @@ export interface LifecycleAction extends RuleDate {
   readonly condition: LifecycleCondition;
 }
 
-/** A version's lifecycle actions. `dueMs` is Infinity during a hold or pending replication. */
+/** A version and its lifecycle actions. An action blocked indefinitely has `dueMs` Infinity. */
 export interface PlannedVersion {
   readonly head: VersionHead;
   readonly actions: readonly LifecycleAction[];
@@ -60,8 +60,8 @@ export class LifecyclePlanner {
   }
 
   /**
-   * Plans the next page of a scan (keys ascending, each key's versions newest first). It is lazy,
-   * because one version may take milliseconds; see `BackgroundTask`.
+   * Yields the lifecycle actions for the next page of a listing (keys ascending, versions newest
+   * first). One version may take milliseconds, so a generator lets the caller pause in between.
    */
   *plan(
     {
@@ -164,12 +164,12 @@ export class LifecyclePlanner {
   #ofClass(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (isMonitored(head)) return this.#ofTiers(head, nowMs);
     if (!isArchived(head) || head.transitionedMs !== undefined) return [];
-    // A PUT to an archive class is stored normally, for speed. Plan its conversion now (S-11).
+    // For speed, a PUT to an archive class does not archive the data. Plan that step now (S-11).
     const effect = { kind: 'transition', storageClass: head.storageClass } as const;
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }
 
-  /** Plans Intelligent-Tiering transitions: to the tier for the idle time so far, then colder. */
+  /** Plans a version's Intelligent-Tiering transitions, both those due now and future ones. */
   #ofTiers(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (head.restore !== undefined) return [];
     const sinceMs = idleSinceMs(head, this.#dayMs);
@@ -203,7 +203,7 @@ export function dueAction(
   return due.sort((a, b) => rankOf(b) - rankOf(a) || a.dueMs - b.dueMs)[0] ?? null;
 }
 
-/** Fingerprints a version's mutable attributes. An action commits only if it matches (L-17). */
+/** Fingerprints a version, so that a planned action commits only if it is unchanged (L-17). */
 export function lifecycleStamp(head: VersionHead): string {
   const { sequence, etag, changed, storageClass, transitionedMs, accessTier, accessedMs, restore } =
     head;
@@ -216,8 +216,8 @@ export function lifecycleStamp(head: VersionHead): string {
     accessTier,
     accessedMs,
     restore?.tier,
-    // Encrypting a version must change its stamp, or a running transition would replace it with a
-    // plaintext copy.
+    // Include encryption, so that a transition that began before the version was encrypted fails
+    // its compare-and-set instead of committing a plaintext copy.
     ...(head.encryption === undefined ? [] : ['encrypted']),
   ]);
 }
@@ -240,7 +240,8 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
 
 /**
  * Drops the transitions that S3 forbids (L-13). If a rule targets the version's current storage
- * class, also drops lower-priority transitions that are due no later than that rule's (L-14).
+ * class, it also overrides transitions due no later to an earlier `TRANSITION_CLASSES` entry
+ * (L-14).
  */
 function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
   const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;

@@ -13,8 +13,8 @@ export const NO_PROGRESS: LifecycleProgress = {
 };
 
 /**
- * Adds planned versions to a scan's totals. A weighted majority vote finds the rule that expires
- * most bytes, in constant memory (Boyer and Moore, "MJRTY", 1991).
+ * Adds a page of versions to a lifecycle scan's statistics. Estimates which rule expires the most
+ * bytes by a weighted majority vote, in constant memory (Boyer and Moore, "MJRTY", 1991).
  */
 export function addToProgress(
   progress: LifecycleProgress,

@@ -29,12 +29,12 @@ export interface LifecycleRule {
   readonly abortDays?: number | undefined;
 }
 
-/** A transition, or an expiration when it has no class. It has `days` or `dateMs`. */
+/** A transition to `storageClass` or, without one, an expiration. Due by `days` or `dateMs`. */
 export interface LifecycleStep {
   readonly storageClass?: string | undefined;
   readonly days?: number | undefined;
   readonly dateMs?: number | undefined;
-  /** `NewerNoncurrentVersions`: the step spares this many of the newest noncurrent versions. */
+  /** `NewerNoncurrentVersions`: this many of a key's newest noncurrent versions are exempt. */
   readonly keeps?: number | undefined;
 }
 

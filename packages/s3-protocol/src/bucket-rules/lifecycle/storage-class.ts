@@ -67,7 +67,7 @@ export function isArchived(version: Classed): boolean {
   return STORAGE_CLASSES.get(storageClassOf(version))?.isArchive === true;
 }
 
-/** True for Intelligent-Tiering and archive classes, which transition without a lifecycle rule. */
+/** True for Intelligent-Tiering and the archive classes. */
 export function isTiered(storageClass: string): boolean {
   return storageClass === INTELLIGENT_TIERING || isArchived({ storageClass });
 }

@@ -4,12 +4,12 @@ import { S3Error } from '../s3-error';
 import type { PulledSource } from './pulled-source';
 
 /**
- * Reads `multipart/form-data` (RFC 7578), as browsers send it to PostObject, from front to back. It
- * returns the content of a part piece by piece, so a file of any size needs no memory.
+ * Size limit of a PostObject form (`multipart/form-data`, RFC 7578), apart from its file, which
+ * `PostFormReader` streams. That reader's invariants:
  *
  * F1 Everything except the content of a file, delimiters included, has at most `FORM_BYTES_MAX`
  *    bytes. So the length of the request gives the file's length a lower and an upper bound.
- * F2 `#buffer` begins where reading stopped: after a delimiter, or inside a content.
+ * F2 `#buffer` begins where reading stopped: after a delimiter, or inside a part's content.
  */
 export const FORM_BYTES_MAX = 1024 * 1024;
 const PART_HEADER_BYTES_MAX = 8 * 1024;
@@ -105,7 +105,6 @@ export class PostFormReader {
     return null;
   }
 
-  /** Reads the whole content of a field, which is UTF-8 text. */
   async readText(): Promise<string> {
     const pieces: Buffer[] = [];
     for (;;) {

@@ -68,7 +68,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   ],
   [amz('copy-source'), COPIES],
   [amz('copy-source-range'), ['UploadPartCopy']],
-  // Clients send copy source headers with every request of a multipart copy, so all accept them.
+  // Clients also send copy source headers when they create or end a multipart copy.
   [
     [...CUSTOMER_KEY, ...CONDITIONS].map((name) => `x-amz-copy-source-${name}`),
     [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS],
@@ -86,7 +86,7 @@ const ACCEPTED_BY: ReadonlyMap<string, readonly string[]> = new Map(
   ACCEPTORS.flatMap(([headers, writes]) => headers.map((name) => [name, writes] as const)),
 );
 
-/** The operations that support point-in-time reads. Others reject the header, never ignore it. */
+/** The operations that accept `x-amz-azimuth-at` to read a past state. All others reject it. */
 const POINT_IN_TIME_READS = ['GetObject', 'HeadObject', 'ListObjects', 'ListObjectsV2'];
 
 /** The headers with a digest, and their values for an empty body. */
@@ -96,15 +96,15 @@ const DIGESTS: ReadonlyMap<string, string> = new Map([
 ]);
 const DELETES_WITHOUT_BODY = /^(?:Delete(?!Objects$)|Untag)/;
 
-/** True for a header, known or not, that requests protection or changes a write's effect. */
+/** True for a header that is unsafe to ignore, such as a precondition or an encryption header. */
 export function changesEffect(name: string): boolean {
   if (ALWAYS_ACCEPTED.has(name) || name.startsWith('x-amz-meta-')) return false;
   return ACCEPTED_BY.has(name) || GUARDED.test(name);
 }
 
 /**
- * Rejects headers that the operation must not ignore, and returns the unknown `x-amz-*` headers
- * that it may. Rejecting those too would break every SDK that gains a harmless default.
+ * Rejects unsupported headers that are unsafe to ignore. Other unknown `x-amz-*` headers are only
+ * returned, so that an SDK keeps working when it starts to send a harmless new one.
  *
  * @param operation the S3 operation name. All but `Get…`, `Head…` and `List…` are writes.
  * @throws S3Error NotImplemented, naming the unsupported header
@@ -143,7 +143,7 @@ function isKnown(name: string): boolean {
 function accepts(write: string, name: string, value: string): boolean {
   if (!DIGESTS.has(name)) return ACCEPTED_BY.get(name)?.includes(write) === true;
   const isOfNoBytes = value === DIGESTS.get(name);
-  // A copy cannot verify a checksum of its data. Only the empty body's Content-MD5 is accepted.
+  // A copy request has no body, so the only checksum it may carry is the MD5 of zero bytes.
   if (COPIES.includes(write)) return isOfNoBytes && name === 'content-md5';
   // Clients send the Content-MD5 of the whole file here, and AWS ignores it.
   if (write === 'CreateMultipartUpload') return isOfNoBytes || name === 'content-md5';

@@ -8,7 +8,7 @@ export const LOCK_MODE = 'x-amz-object-lock-mode';
 export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date';
 export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 export const EVENT_HOLD = 'x-amz-object-lock-event-hold';
-/** Header names, by unit, for the retention period that starts when an event hold is released. */
+/** Object Lock headers for how long a version stays locked after its `EVENT_HOLD` is turned off. */
 export const EVENT_HOLD_PERIOD = {
   Days: 'x-amz-object-lock-event-hold-duration-days',
   Years: 'x-amz-object-lock-event-hold-duration-years',
@@ -34,7 +34,7 @@ export function requestsBucketLock(headers: Headers): boolean {
   throw invalidArgument(`Invalid value for ${name}`, name, text);
 }
 
-/** Formats an event hold as request or response headers. Only an active hold has a duration. */
+/** Formats an Object Lock event hold, which lasts until a period after its release, as headers. */
 export function eventHoldHeaders(hold: EventHold | undefined): Record<string, string> {
   if (hold === undefined) return {};
   if (!hold.isOn) return { [EVENT_HOLD]: 'OFF' };
@@ -50,7 +50,7 @@ export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPe
   });
 }
 
-/** Parses an event hold read from another S3 store. `changedMs` is 0, so local changes prevail. */
+/** Parses another S3 store's Object Lock event hold. It is dated 0, so any local change wins. */
 export function eventHoldIn(
   status: unknown,
   textOf: (unit: LockPeriod['unit']) => unknown,

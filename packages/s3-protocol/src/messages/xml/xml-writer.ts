@@ -5,7 +5,7 @@ const CONTROL_NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
 /** The first line of every response document. */
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-/** Rendered XML. Only this module and listings create it, so text is escaped exactly once. */
+/** Rendered XML, whose text is already escaped. */
 export interface XmlFragment {
   readonly xml: string;
 }
@@ -86,10 +86,9 @@ const ESCAPED = /[&<>"'\u0000-\u0008\u000b-\u001f\ufffe\uffff]/;
 const ALL_ESCAPED = new RegExp(ESCAPED, 'g');
 
 /**
- * Escapes text. Parsers would normalise a carriage return, so it becomes a reference. Control
- * characters that XML 1.0 does not allow become references too, as on AWS. A strict parser refuses
- * them, which is better than a key that names another object. For such keys, clients can use
- * `encoding-type=url` (K-6).
+ * Escapes text. Carriage returns, which parsers would normalise, and control characters become
+ * `&#x…;`, as on AWS. Strict XML 1.0 parsers reject the latter, but dropping them could turn one
+ * object's key into another's. Clients can avoid the problem with `encoding-type=url` (K-6).
  */
 export function escapeXml(text: string): string {
   // Fast path: most text needs no escaping, and `test` takes a third of the time of `replace`.

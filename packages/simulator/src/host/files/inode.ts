@@ -52,7 +52,7 @@ export class FileInode {
     for (const change of this.markClean(version)) this.#durable.apply(change);
   }
 
-  /** Removes and returns the unsynced changes up to `version`, without making them durable. */
+  /** Takes the changes up to `version` off the unsynced list. The caller persists or drops them. */
   markClean(version: number): ContentChange[] {
     return this.#unsynced.splice(0, this.#unsynced.length - (this.version - version));
   }

@@ -142,11 +142,10 @@ export class MachineFiles {
       const holdsMount = this.#mounts.some(({ prefix }) => prefix.startsWith(`${child}/`));
       if (!holdsMount) this.#setDurably(child, undefined);
     }
-    // Sync the directory, or a power loss could undo an earlier removal.
+    // Sync, or a power loss could bring back files that were unlinked before this wipe.
     this.volumeOf(path).beginSync(inode)();
   }
 
-  /** Creates a directory and its parents, as far as they are missing. */
   makeDirectory(path: string): void {
     const { volume, inode } = this.locate(path);
     if (inode !== undefined) return;

@@ -47,7 +47,7 @@ export class SimulatedFiles implements FileSystem {
     return this.#machine.read(path);
   }
 
-  /** Writes a file in several events, so that a crash can leave it empty or unsynced. */
+  /** Writes a file in separate steps, so that a simulated crash can leave it empty or unsynced. */
   async writeFile(
     path: string,
     content: string | Uint8Array,
@@ -154,7 +154,8 @@ export class SimulatedFiles implements FileSystem {
     if (replaced.entries.some((each) => each.directory === inode))
       throw systemError('EINVAL', from);
     if (replaced.inode !== undefined) this.#requireRemovable(to, inode.kind);
-    // Persist a cross-directory rename after its parents, or a power loss could orphan the file.
+    // A move must not become durable before the directories on both of its paths do, or a power
+    // loss could leave the file unreachable.
     const isMove = source.directory !== target.directory;
     volume.changeEntries(
       [

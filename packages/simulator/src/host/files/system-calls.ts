@@ -42,9 +42,9 @@ export function submit<Result>(
 }
 
 /**
- * Enters a file system call, and applies the volume's injected faults.
+ * Begins a simulated file system call, and applies the volume's injected faults.
  *
- * @throws an injected error; ESRCH in a process that was killed during its current event
+ * @throws an injected error; ESRCH if the calling process has been killed
  */
 export function enter(
   process: CallingProcess,
@@ -56,7 +56,7 @@ export function enter(
   if (!process.isAlive) throw systemError('ESRCH', path);
   if (code !== null) throw systemError(code, path);
   if (volume.isHung && operation !== 'lookup' && operation !== 'read') {
-    // A synchronous call on a hung disk cannot be suspended, so stall the process after this event.
+    // The simulator cannot block inside a synchronous call, so freeze the process once it yields.
     process.stall?.();
     volume.afterHang(() => process.resume?.());
   }

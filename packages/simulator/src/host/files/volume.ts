@@ -9,7 +9,7 @@ const UNCOMMITTED_MAX = 256;
 /** The latency range of an operation that needs only the page cache. */
 const CACHED_MS = { min: 0.01, max: 0.05 };
 
-/** The classes of calls that a fault can select. `name` links, renames or removes. */
+/** The file system calls that can be made to fail. `name` stands for link, rename and remove. */
 export type FileOperation =
   'lookup' | 'read' | 'create' | 'mkdir' | 'name' | 'write' | 'truncate' | 'sync' | 'syncDirectory';
 
@@ -19,7 +19,6 @@ export type FileOperation =
  */
 export type FileFault = (operation: FileOperation, path: string) => string | null;
 
-/** A name in a directory. */
 export interface Entry {
   readonly directory: DirectoryInode;
   readonly name: string;
@@ -144,7 +143,7 @@ export class Volume {
     this.#usedBytes += file.content.sizeBytes;
   }
 
-  /** Changes directory entries in one transaction, ordered with changes to `related` entries. */
+  /** Changes directory entries atomically. Earlier changes to `related` entries persist first. */
   changeEntries(changes: readonly EntryChange[], related: readonly Entry[] = []): void {
     for (const change of changes) {
       this.reference(change.inode, 1);
@@ -156,7 +155,7 @@ export class Volume {
     this.#journal.splice(0, this.#journal.length - UNCOMMITTED_MAX).forEach(commit);
   }
 
-  /** Starts a sync of a directory. The returned function completes it, without later changes. */
+  /** Starts a directory fsync. The returned function persists the changes made before the start. */
   beginSync(directory: DirectoryInode): () => void {
     const covered = new Set<Transaction>();
     const keys = new Set<string>();

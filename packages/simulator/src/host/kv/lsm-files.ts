@@ -168,7 +168,7 @@ export class LsmFiles {
   }
 }
 
-/** Appends log records. Like LevelDB, it continues after a torn one, which may hide later ones. */
+/** Appends log records. As in LevelDB, those appended after a torn write may be unreadable. */
 class LogWriter {
   readonly number: number;
   readonly file: OpenFile;

@@ -17,7 +17,6 @@ export interface StartFrame {
   readonly timeoutMs: number | undefined;
 }
 
-/** A frame of the call with this `id`. */
 export type StreamFrame = { readonly id: number } & (
   | { readonly kind: 'message'; readonly message: Buffer }
   | { readonly kind: 'windowUpdate'; readonly sizeBytes: number }

@@ -98,7 +98,7 @@ export class SimulatedChannel implements Channel {
     this.#state = { kind: 'closed' };
     this.#settle('the channel is closed');
     if (state.kind === 'backoff') state.cancel();
-    // Like grpc-js, let a pending handshake run on, so its timeout can extend the next one's limit.
+    // Like grpc-js, do not abort a pending handshake. If it times out, the next gets more time.
     if (state.kind === 'ready') state.session.drain();
   }
 

@@ -19,7 +19,7 @@ export class Stream {
   readonly #clock: Clock;
   readonly #owner: StreamOwner;
   readonly #cancelDeadline: (() => void) | undefined;
-  /** Messages that wait for `resume`; null stands for the half-close. The window bounds them. */
+  /** Messages received while paused; null stands for the half-close. Flow control bounds them. */
   readonly #unread: (Buffer | null)[] = [];
   #isOpen = true;
   #isPaused = false;

@@ -6,7 +6,6 @@ import type { PublicAccessBlock } from '@azimuth/s3-protocol';
 import type { S3Request } from '../../request';
 import { publicAccessBlockFlags } from './public-access-block';
 
-/** The context of a request that tries to set a public policy or ACL. */
 export interface PublicGrant {
   /** The denied action, such as `s3:PutBucketPolicy`. */
   readonly action: string;

@@ -79,7 +79,7 @@ function checkKeptVersions({ noncurrent, form }: LifecycleRule): void {
   }
 }
 
-/** Checks that actions agree on Date or Days, differ in class, and are ordered (L-4, L-12). */
+/** Rejects actions that mix Date and Days, repeat a storage class or are misordered (L-4, L-12). */
 function checkSteps(steps: readonly LifecycleStep[], names: Names): void {
   if (new Set(steps.map(({ days }) => days === undefined)).size > 1) {
     throw invalidRequest(

@@ -87,7 +87,7 @@ function parseRule(rule: XmlElement, random: Random): LifecycleRule {
   };
 }
 
-/** Parses a rule's filter (L-2). It is mandatory, so that omitting it cannot expire a bucket. */
+/** Parses a rule's filter (L-2). It is mandatory, lest a forgotten one expire all objects. */
 function parseFilter(rule: XmlElement): Pick<LifecycleRule, 'filter' | 'form'> {
   const [stated] = childrenNamed(rule, 'Filter');
   const prefix = childText(rule, 'Prefix');

@@ -27,5 +27,5 @@ const getAndPut = configurationOperations({
   headersOf: ({ minimumSize }) => ({ [MINIMUM_SIZE]: minimumSize }),
 });
 
-/** The lifecycle GET, PUT and DELETE. S3 still names the last `DeleteBucketLifecycle`. */
+/** The operations that get, put and delete a bucket's lifecycle configuration. */
 export const LIFECYCLE_OPERATIONS = [...getAndPut, deleteOperation('BucketLifecycle', 'lifecycle')];

@@ -30,7 +30,7 @@ export type DestinationState =
 
 /** Checks whether buckets in other regions can accept replicas. */
 export interface DestinationInspector {
-  /** Probes a destination. @throws StoreError INVALID_ARGUMENT if its key cannot be decrypted */
+  /** Probes the bucket. @throws StoreError INVALID_ARGUMENT if its credentials do not decrypt */
   inspect(destination: InspectedDestination, signal: AbortSignal): Promise<DestinationState>;
 }
 
@@ -61,7 +61,7 @@ export function destinationInspector(
           return 'without-lock';
         if (accountId === null) return stateOf(await get({}), target);
         const state = stateOf(await get({ 'x-amz-expected-bucket-owner': accountId }), target);
-        // Bad credentials and a wrong owner get the same error. Omit the owner to tell them apart.
+        // Bad credentials look like a wrong owner. Retry without the owner header to tell which.
         return state === 'refused' && stateOf(await get({}), target) !== 'refused'
           ? 'other-owner'
           : state;

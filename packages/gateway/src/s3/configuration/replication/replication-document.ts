@@ -93,7 +93,7 @@ const CONFIGURATION = elements({
  * Parses the document of PutBucketReplication. A rule without an id gets one from `makeId`.
  *
  * @throws S3Error MalformedXML, InvalidRequest, InvalidArgument and InvalidTag as AWS;
- *   NotImplemented for what replicas cannot have here.
+ *   NotImplemented for unsupported replication options.
  * @see https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html#ReplicationErrorCodeList
  */
 export function parseReplicationConfiguration(

@@ -77,8 +77,8 @@ export const REPLICATION_OPERATIONS: readonly Operation[] = [
 ];
 
 /**
- * R-21: the caller may name only a role that it may pass to S3. The role matters only for KMS keys
- * (R-23), so it can also be empty (R-3).
+ * Checks that the caller has `iam:PassRole` for the replication role (R-21). An empty role is
+ * allowed (R-3), because replication needs one only to use KMS keys (R-23).
  *
  * @throws S3Error InvalidArgument, AccessDenied.
  */

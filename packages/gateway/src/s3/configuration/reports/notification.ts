@@ -194,7 +194,7 @@ function renderRule({ id, kind, arn, events, prefix, suffix }: NotificationRule)
   ]);
 }
 
-/** Tests each notification target (N-4), and subscribes it now so that it misses no event. */
+/** Tests each notification target (N-4), and starts queuing the bucket's events for it. */
 async function openTargets(
   configuration: NotificationConfiguration | null,
   bucket: BucketRecord,

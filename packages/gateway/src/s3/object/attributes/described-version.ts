@@ -21,7 +21,7 @@ export async function describedVersion(
   return { bucket: location.bucket, head };
 }
 
-/** The note on annotation operations in the S3 compatibility table: annotations cannot be added. */
+/** The compatibility table's note on S3's object annotation API. We store no annotations. */
 export const NO_ANNOTATIONS = 'no object has one';
 /** The version id header in responses to annotation requests. */
 export const ANNOTATED_VERSION = 'x-amz-object-version-id';

@@ -47,8 +47,8 @@ const BATCH_KEYS = 64;
 type Entry = ReturnType<typeof parseEntry>;
 
 /**
- * Creates the gateway-wide limiter for in-flight DeleteObjects keys, which delay other accounts'
- * writes in the Raft log. The in-flight request limit bounds its queue.
+ * Limits how many keys a gateway's DeleteObjects requests delete at once, so that they cannot flood
+ * the Raft log and delay other writes. The gateway's request limit bounds the waiters.
  */
 export function bulkDeleteLimiter(): FairSemaphore {
   return new FairSemaphore({ permits: 8 * BATCH_KEYS });
@@ -75,7 +75,7 @@ export const deleteObjects: Operation = {
     const results: (XmlFragment | null)[] = [];
     for (const batch of inBatches(entries, BATCH_KEYS)) {
       const run = async () => {
-        // Recheck the quota per batch, or all queued requests would pass on the same stale usage.
+        // Delete markers use quota. Check per batch, or queued requests would see stale usage.
         const deletable = deletesKeys ? await deletableKeys(bucket, context) : 'any';
         const deletion = { bucket, isQuiet, deletable, request };
         return Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));

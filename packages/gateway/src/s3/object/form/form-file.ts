@@ -32,8 +32,9 @@ export async function writeFormFile(
 ): Promise<WrittenBody> {
   const bodyDigests = await BodyDigests.open(options.digests);
   const file = new FileSource(form, range, bodyDigests);
-  // The file's size is unknown, so write the bytes that it must have as one blob, and the rest as a
-  // second. Both must exceed the inline limit, as this version cannot mix inline data and blobs.
+  // The request length gives only a lower bound for the file's size. Stream that much as one blob,
+  // and write the rest as a second. Both must be too large to be stored inline in the metadata,
+  // because the object cannot mix inline data and blobs.
   const { inlineBytesMax } = context.view.map().settings;
   const certainBytes = requestBytes - FORM_BYTES_MAX - (inlineBytesMax + 1);
   if (certainBytes > range.maxBytes || certainBytes > UPLOAD_SIZE_BYTES_MAX) {
@@ -48,7 +49,8 @@ export async function writeFormFile(
       parts.push((await context.dataPath.write(source, write)).data);
     }
     const rest = await file.readRest();
-    // So few bytes remain only if the form's content besides the file exceeds `FORM_BYTES_MAX`.
+    // `certainBytes` leaves a rest above the inline limit, unless the other form fields are too
+    // big.
     if (parts.length > 0 && rest.length <= inlineBytesMax) {
       throw new S3Error('MaxPostPreDataLengthExceededError');
     }
@@ -103,7 +105,8 @@ class FileSource {
     let missingBytes = sizeBytes;
     while (missingBytes > 0) {
       const piece = await this.#next();
-      // `sizeBytes` assumes form fields of maximum size, so a shorter file means they exceed it.
+      // `sizeBytes` is at most the request size minus the limit on other form fields. If the file
+      // ends sooner, those fields must have exceeded their limit.
       if (piece === null) throw new S3Error('MaxPostPreDataLengthExceededError');
       const wanted = piece.subarray(0, missingBytes);
       if (wanted.length < piece.length) this.#left = piece.subarray(wanted.length);

@@ -44,10 +44,7 @@ import type { FormFields } from './post-fields';
 import { checkPostPolicy, parsePostPolicy } from './post-policy';
 import type { FileSizeRange } from './post-policy';
 
-/**
- * Maximum number of authorized uploads at a time. Each may hold about 1 MiB in memory: the end of
- * its file, whose length is unknown.
- */
+/** Maximum concurrent form (POST) uploads. Each may buffer about 1 MiB of its file. */
 const FORMS_IN_FLIGHT_MAX = 96;
 const FORMS_SHARE_MAX = 2 / 3;
 /** Limit on queued form uploads per access key. Each holds its fields in memory. */
@@ -71,7 +68,7 @@ export const postObject: Operation = {
   isStreamed: true,
 
   async handle(request, context) {
-    // Check the content type first, so that a signed non-form POST gets the right error.
+    // Parse this first: a POST that is not a form must fail for that, not for being signed.
     const boundary = parseBoundary(request.headers.get('content-type'));
     if (request.principal.kind !== 'anonymous') {
       throw invalidArgument(
@@ -142,7 +139,7 @@ function checkPolicy(
 ): FileSizeRange {
   const bucket = required(request.bucket, 'bucket name');
   const policy = fields.get('policy');
-  // Add `bucket` to the checked fields, so that a policy without a bucket condition is rejected.
+  // A policy needs a condition for each field, so adding `bucket` forces it to restrict the bucket.
   const range =
     policy === undefined
       ? { minBytes: 0, maxBytes: Number.MAX_SAFE_INTEGER }

@@ -46,9 +46,8 @@ export const listObjects: Operation = {
 };
 
 /**
- * Encodes the prefix for a ListObjects response. botocore requests URL encoding, but never decodes
- * this field. So a prefix of only line breaks and tabs is left unencoded, which suits every client:
- * decoding does not change it, and XML can represent it.
+ * Encodes the prefix for a ListObjects response. One of only line breaks and tabs stays as it is,
+ * for botocore, which never URL-decodes this field. Clients that do decode get the same text.
  */
 function shownPrefix({ prefix, encode }: ListingParameters): string {
   return /^[\t\n\r]+$/.test(prefix) ? prefix : encode(prefix);

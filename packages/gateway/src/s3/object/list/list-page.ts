@@ -19,8 +19,8 @@ import { requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 
 /**
- * Safety margin, in standard deviations, on the keys that a listing requests from each index group
- * (metadata shard). Only one in a thousand then holds more of the page than was requested.
+ * A listing asks each index group (metadata shard) for its expected share of the page, plus this
+ * many standard deviations. That is too few keys in only about one query in a thousand.
  */
 const SHARE_DEVIATIONS = 3;
 
@@ -58,7 +58,7 @@ export async function listPage(
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
   if (asOf !== undefined) return listPageAt({ ...common, ...asOf, after, limit }, signal, context);
-  // List the import source before our index, so that a key written here meanwhile is not missed.
+  // Read our index last, so that it includes keys written while the import source was listed.
   const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
@@ -90,8 +90,8 @@ function objectPosition(key: string, entry: ListEntry | null): ListPosition {
 }
 
 /**
- * Lists one point-in-time page. An index group's bounded scan may find no key that existed at that
- * time. It then scans on, because ListObjects clients cannot continue after an empty page.
+ * Lists one page of the keys that existed at a past time. A query scans a limited range and may
+ * find none. We then query again, because ListObjects clients cannot continue after an empty page.
  */
 async function listPageAt(
   query: IndexQueries['ListObjectsAt']['args'],
@@ -121,7 +121,7 @@ export async function listVersionPage(
   context: OperationContext,
 ): Promise<VersionPage> {
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
-  // Full version metadata can be large, so request the row encoding, whose pages have a byte limit.
+  // Full version metadata can be large, so use `withRows`, which also limits a page's bytes.
   const withRows = query.withHeads === true;
   const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
   const pages = await inEachGroup(context, async (group) => {
@@ -175,10 +175,7 @@ export async function readEnough<Entry extends { readonly key: string }>(
   });
 }
 
-/**
- * Returns a likely upper bound on how many of `limit` keys fall in one index group. The count is
- * binomial in the group's fraction of the index slots.
- */
+/** Returns a likely upper bound on how many of `limit` keys hash to one index group. */
 export function shareOfGroup(limit: number, groupsCount: number): number {
   const mean = (limit * Math.ceil(INDEX_SLOT_COUNT / groupsCount)) / INDEX_SLOT_COUNT;
   return Math.min(limit, Math.ceil(mean + SHARE_DEVIATIONS * Math.sqrt(mean)));

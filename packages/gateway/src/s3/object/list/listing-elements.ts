@@ -34,8 +34,8 @@ export function contentsElements(
 }
 
 /**
- * Concatenates the items' XML without retaining an object per item. If a GC finds a thousand alive,
- * V8 pretenures later ones into the old generation, where they keep their strings alive.
+ * Concatenates the items' XML without keeping an object per item. If many such objects survived a
+ * GC, V8 would allocate later ones in the old generation, which delays freeing their strings.
  */
 function joined<Item>(items: readonly Item[], xmlOf: (item: Item) => string): XmlFragment {
   return { xml: items.reduce((xml, item) => xml + xmlOf(item), '') };

@@ -32,7 +32,7 @@ export const putObjectRetention = putLockOperation('PutObjectRetention', (root, 
   const untilMs = parseDate(root, nowMs);
   const changedMs = Math.floor(nowMs);
   if (status === 'OFF') {
-    // When releasing an event hold, retain until the later of the given date and duration (O-31).
+    // Retain until `RetainUntilDate`, or for `EventHoldDuration` from now if that is later (O-31).
     const endMs = Math.max(untilMs, period === undefined ? 0 : changedMs + periodMsOf(period));
     return { retention: { mode, untilMs: endMs }, releasesEventHold: true };
   }

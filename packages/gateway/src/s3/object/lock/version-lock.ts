@@ -29,10 +29,10 @@ import type { ExpectedDigests } from '../../checksums/checksum-headers';
 import { choice, INTEGER } from '../../configuration/element-shape';
 import type { OperationContext } from '../../operation';
 
-/** XML schema of an event hold duration: `Days` or `Years`. */
+/** XML schema of an Object Lock duration: `Days` or `Years`. */
 export const PERIOD = choice({ Days: INTEGER, Years: INTEGER });
 
-/** Returns the period in the children of `parent`, if it has one (O-3, O-4). @throws S3Error */
+/** Parses the `Days` or `Years` child of `parent`, if it has one (O-3, O-4). @throws S3Error */
 export function parsePeriod(parent: XmlElement, what: string): LockPeriod | undefined {
   const [period, another] = periodsIn((unit) => childText(parent, unit));
   if (another !== undefined) throw malformedXml();
@@ -160,7 +160,7 @@ export function requireDigestForLock(
   { allowLockWithoutDigest }: Pick<OperationContext, 'allowLockWithoutDigest'>,
 ): void {
   if (allowLockWithoutDigest === true) return;
-  // A replica needs no digest header: its parts are verified against the source's digests.
+  // Writes by replication are exempt: their data is checked against the source version's digests.
   if (contentMd5 !== null || checksum !== null || attributes.replica !== undefined) return;
   if (!hasLock(attributes) && defaultRetentionOf(bucket) === null) return;
   throw invalidRequest(

@@ -18,8 +18,7 @@ export const headObject: Operation = {
     const overrides = parseResponseOverrides(request);
     const location = await requireObject(request, context);
 
-    // The data layout is a separate metadata record. Load it only for part sizes, or to report the
-    // zone of a one-zone object.
+    // The data layout (`body`) costs an extra metadata read, so load it only if a header needs it.
     const withBody = query.has('partNumber');
     let version = await requireVersion(location, { versionId, withBody }, request, context);
     refuseEncryptionChoice(headers);

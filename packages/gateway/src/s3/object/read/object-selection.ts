@@ -7,7 +7,6 @@ import { checksumResponseHeaders, isChecksumWanted } from '../../checksums/check
 import { isRangeFresh } from '../../headers/precondition';
 import { parsePartNumber } from '../../multipart/part-number';
 
-/** The bytes of an object that a GET or HEAD selects. */
 export interface ObjectSelection {
   readonly status: 200 | 206;
   readonly range: ByteRange;

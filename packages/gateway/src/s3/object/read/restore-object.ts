@@ -101,7 +101,8 @@ function parseRestoreRequest(
     throw new S3Error('GlacierExpeditedRetrievalNotAvailable');
   const days = childText(root, 'Days');
   if (head.storageClass === INTELLIGENT_TIERING) {
-    // These restores never expire. `days` applies only if the object transitions to DEEP_ARCHIVE.
+    // An Intelligent-Tiering restore expires (after `days`) only if the object moves to
+    // DEEP_ARCHIVE.
     if (days === null) return { tier, days: 1 };
     throw invalidArgument(
       'Days cannot be specified for objects in INTELLIGENT_TIERING',

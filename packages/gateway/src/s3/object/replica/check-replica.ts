@@ -40,8 +40,8 @@ export function invalidAttributeOf(
 ): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  // `horizonMs` permits future-dated versions, but not a future "replicated up to" time, which
-  // would claim that versions not yet written have arrived.
+  // The "replicated up to" time is checked against now, even if the operator allows future-dated
+  // versions (`horizonMs`). Otherwise it could claim that versions not yet written have arrived.
   const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
   const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);

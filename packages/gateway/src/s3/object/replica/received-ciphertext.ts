@@ -1,9 +1,9 @@
 /**
  * Receives SSE-C replicas, which arrive as ciphertext because only clients have the key (R-25).
  *
- * Any tenant can send one, and its claims about the plaintext cannot be verified. So they must have
- * the same format as our own writes, and the size must match the received bytes. The data key is
- * only ever unwrapped with a key that a reader supplies.
+ * Any tenant can send one, and we cannot decrypt it to verify its metadata. So we require that
+ * metadata to be well-formed, and the declared size to match the received bytes. A forged wrapped
+ * data key is harmless: it is only ever unwrapped with the key that a reader supplies.
  */
 import { jsonOf } from '@azimuth/common';
 import type { ContentSource } from '@azimuth/objects';
@@ -69,7 +69,7 @@ export function receivedEncryption(
 ): VersionEncryption | undefined {
   if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return undefined;
   if (!headers.has(REPLICA_HEADER)) throw invalidRequest('Only a replica arrives as ciphertext.');
-  // Require headers that say SSE-C, as policy conditions read the encryption type from them.
+  // Bucket policies read the encryption type from the headers, so reject any type but SSE-C.
   refuseEncryptionChoice(headers);
   if (headers.get(`${CUSTOMER}algorithm`) !== 'AES256' || headers.has(`${CUSTOMER}key`)) {
     throw invalidRequest('A ciphertext comes with the algorithm of SSE-C, and without its key.');
@@ -123,8 +123,8 @@ export function ciphertextOfRequest(
 }
 
 /**
- * Parses the header that describes an SSE-C replica's separately encrypted streams. A part has one
- * stream, numbered like the part. The streams of a whole object are numbered from 0.
+ * Parses the header that lists the separately encrypted pieces (`streams`) of a replicated SSE-C
+ * body. A multipart part is one piece, with its part number. An object's pieces count from 0.
  */
 function parseCiphertext(headers: Headers, partNumber: number | null): Ciphertext {
   const { etag, checksum, streams } = parseHeader(headers, CIPHERTEXT_HEADER, factsSchema);

@@ -34,8 +34,8 @@ import { invalidAttributeOf } from './check-replica';
 
 /**
  * Authorizes and parses an incoming replica's attributes, or returns null for an ordinary request.
- * A replica declares its own version id, time and owner, which the common `s3:*` permission must
- * not allow to be forged. So the sender must also be a replication user of the bucket owner.
+ * A replica states its own version id, time and owner. To keep anyone with `s3:*` from forging
+ * them, the sender must be a user of the bucket owner's account with the IAM path `/replication/`.
  *
  * @throws S3Error AccessDenied; InvalidBucketState without versioning (R-1); InvalidArgument
  */

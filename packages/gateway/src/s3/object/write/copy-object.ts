@@ -30,8 +30,8 @@ import type { CopiedVersion } from './copied-version';
 import { newVersionOf } from './new-object';
 
 /**
- * Keep-alive delay for a copy into a versioned bucket: as long as a 30 s idle timeout allows,
- * because an early response cannot carry the version id, which is assigned at commit.
+ * Delay until a slow copy into a versioned bucket sends its 200 status to keep the client waiting.
+ * Those early headers lack the version id, so they are sent as late as a 30 s idle timeout allows.
  */
 const VERSIONED_KEEP_ALIVE_MS = 25_000;
 

@@ -10,7 +10,7 @@ import { requireLength } from '../../request-document';
 
 /** Size limit of a single PUT and of a single part. */
 export const UPLOAD_SIZE_BYTES_MAX = 5 * 1024 ** 3;
-/** Size limit of a ciphertext upload: the plaintext limit plus authentication tags. */
+/** Size limit for an SSE-C replica, which arrives encrypted and so includes authentication tags. */
 const CIPHERTEXT_BYTES_MAX = encryptedSize([{ sizeBytes: UPLOAD_SIZE_BYTES_MAX }]);
 
 /**

@@ -32,7 +32,7 @@ export interface ConditionSources {
   readonly resourceAccountId: string | null;
   /** The version that the action applies to, when a policy needs its tags. */
   readonly object: VersionHead | null;
-  /** The identities, for actions whose target is a user, role, policy or provider. */
+  /** The IAM records, to look up the user, role, policy or provider that an action targets. */
   readonly identities?: IdentitySnapshot;
 }
 
@@ -112,7 +112,7 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
   [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
   ['iam:PermissionsBoundary', currentBoundary],
-  // Multipart requests that do not yet create the object override this key with `false`.
+  // Multipart requests before the completion override the following condition key with `false`.
   [
     's3:ObjectCreationOperation',
     ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
@@ -201,7 +201,7 @@ function valuesOfTag(
   return values.length === 0 ? undefined : values;
 }
 
-/** Returns a value from the identity provider. A provider cannot set the keys of AWS and S3. */
+/** Returns the identity provider's claim for a condition key, but never for `aws:*` or `s3:*`. */
 function claimed({ request }: ConditionSources, key: string): readonly string[] | undefined {
   const claims = request.principal.session?.claims;
   if (claims === undefined || key.startsWith('aws:') || key.startsWith('s3:')) return undefined;
@@ -260,7 +260,7 @@ function isList({ action }: AccessRequest): boolean {
   return LIST_ACTIONS.has(action);
 }
 
-/** The `s3:prefix` value of a listing or of ListenBucketNotification, which also filters by it. */
+/** The `s3:prefix` condition value; null for an action that takes no prefix. */
 function prefixOf(request: AccessRequest): string | null {
   const hasPrefix = isList(request) || request.action === 's3:ListenBucketNotification';
   return hasPrefix ? (request.facts.query.get('prefix') ?? '') : null;
@@ -296,7 +296,7 @@ function daysUntil(untilMs: number, nowMs: number): string {
   return String(Math.ceil((untilMs - nowMs) / DAY_MS));
 }
 
-/** The requested event hold period in days; undefined if absent or out of range. */
+/** Requested retention days after an Object Lock event hold ends; undefined if none is valid. */
 function holdDays({ facts }: AccessRequest): number | undefined {
   const [period] = periodsIn((unit) => facts.headers.get(EVENT_HOLD_PERIOD[unit]));
   const days = period === undefined ? NaN : periodMsOf(period) / DAY_MS;
@@ -304,8 +304,8 @@ function holdDays({ facts }: AccessRequest): number | undefined {
 }
 
 /**
- * The retain-until date that policy conditions see. An event hold's retention period starts only at
- * its release, so assume a release now, or it would evade a policy's retention limit (O-33).
+ * The retain-until date that policy conditions see. An event hold locks a version until released,
+ * and then for a period. Count that period from now, or it would evade a policy's limit (O-33).
  */
 function retainUntil(request: AccessRequest): string | undefined {
   const { headers, nowMs } = request.facts;

@@ -27,7 +27,7 @@ const stringEqualsIgnoreCase: Compile = (values) => (value, variables) => {
 const stringLike: Compile = (values) => (value, variables) =>
   values.some((pattern) => matchesPattern(pattern, value, variables));
 
-/** `arn:partition:service:region:account:resource`. The first five are compared separately. */
+/** The number of fields in `arn:partition:service:region:account:resource`. */
 const ARN_COMPONENTS = 6;
 
 /** ArnEquals and ArnLike are two names of the same operator, according to the IAM guide. */
@@ -138,7 +138,6 @@ function named(
   });
 }
 
-/** Every operator of the policy language by lower-case name. */
 export const CONDITION_OPERATORS: ReadonlyMap<string, ConditionOperator> = new Map([
   ...named(stringEquals, 'StringEquals', 'StringNotEquals'),
   ...named(stringEqualsIgnoreCase, 'StringEqualsIgnoreCase', 'StringNotEqualsIgnoreCase'),

@@ -20,7 +20,7 @@ export interface Condition {
   readonly key: string;
   readonly values: readonly PolicyPattern[];
   readonly test: ConditionTest;
-  /** The result can differ between the targets of one request, such as keys of DeleteObjects. */
+  /** True if the condition's result can differ per object within a request, as in DeleteObjects. */
   readonly isAboutTarget: boolean;
 }
 

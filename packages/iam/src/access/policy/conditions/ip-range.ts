@@ -60,7 +60,7 @@ function socketAddressOf(text: string): SocketAddress | null {
 }
 
 function familyOf(address: string): Family | null {
-  // A zone (`fe80::1%eth0`) is a name on this machine, not a part of the address.
+  // Reject an IPv6 scope id (`fe80::1%eth0`): it has a meaning only on one machine.
   const version = address.includes('%') ? 0 : isIP(address);
   return version === 0 ? null : version === 4 ? 'ipv4' : 'ipv6';
 }

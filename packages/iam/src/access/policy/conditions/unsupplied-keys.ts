@@ -26,8 +26,8 @@ const S3_ACTION = /^(?:s3:|[^:]*[*?])/;
 const OUR_ACTION = /^(?:(?:s3|iam|sts|kms|admin):|[^:]*[*?])/;
 
 /**
- * Returns the lower-case keys that are never supplied, and whose absence turns a Deny off or lifts
- * a condition of an Allow. Where an absent key only withholds access, it is harmless.
+ * Returns the policy's condition keys (in lower case) that Azimuth never sets on a request, and
+ * whose absence widens access: it turns a Deny off, or lifts a condition of an Allow.
  */
 export function failOpenKeys({ statements }: PolicyDocument): string[] {
   const keys = statements
@@ -36,7 +36,10 @@ export function failOpenKeys({ statements }: PolicyDocument): string[] {
   return [...new Set(keys)];
 }
 
-/** Returns `policy` if it has no {@link failOpenKeys}. @throws S3Error MalformedPolicy otherwise */
+/**
+ * Rejects a policy that would allow too much because we never supply a condition key that it uses.
+ * @throws S3Error MalformedPolicy
+ */
 export function requireSuppliedKeys(policy: PolicyDocument): PolicyDocument {
   const [key] = failOpenKeys(policy);
   if (key === undefined) return policy;

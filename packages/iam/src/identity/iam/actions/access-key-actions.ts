@@ -105,7 +105,7 @@ function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
   return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
 }
 
-/** The key holder that a call is about, in its stored spelling. Null for the root. */
+/** The user name or web identity whose access keys the call targets. Null for the account root. */
 function holderOf(call: IamCall): string | null {
   return webIdentityOf(call) ?? userOrRoot(call)?.userName ?? null;
 }
@@ -114,7 +114,7 @@ function keyIdOf({ parameters }: IamCall): string {
   return parameters.requiredText('AccessKeyId', ACCESS_KEY_ID);
 }
 
-/** Finds an access key of the call's target, and checks it may be changed. @throws QueryError */
+/** Finds a modifiable access key of the named user or role, or of the caller. @throws QueryError */
 function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
   const keys =
     keysOfNamedRole(call) ?? call.account.keysOf(webIdentityOf(call) ?? userNameOrOwn(call));

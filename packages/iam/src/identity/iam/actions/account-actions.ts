@@ -104,7 +104,6 @@ const DETAIL_LISTS = ['UserDetailList', 'GroupDetailList', 'RoleDetailList', 'Po
 
 interface Detail {
   readonly list: (typeof DETAIL_LISTS)[number];
-  /** Sort key within the list, also used in pagination markers. */
   readonly name: string;
   readonly elements: Children;
 }

@@ -204,7 +204,7 @@ export function findPolicy(call: IamCall): PolicyRecord {
   return call.account.requirePolicy(policyArnOf(call));
 }
 
-/** Like `findPolicy`, for a policy that the account may change. */
+/** Like `findPolicy`, but rejects read-only policies, such as AWS managed ones. */
 function findOwnPolicy(call: IamCall): PolicyRecord {
   const policy = findPolicy(call);
   if (policy.accountId !== call.account.accountId) {
@@ -214,7 +214,7 @@ function findOwnPolicy(call: IamCall): PolicyRecord {
   return policy;
 }
 
-/** The users, IAM groups and roles that use a policy as `usage`, or with null in any way. */
+/** Lists who has the policy attached or as a permissions boundary. Null `usage` selects both. */
 function usersOf(
   policy: PolicyRecord,
   account: AccountIdentities,

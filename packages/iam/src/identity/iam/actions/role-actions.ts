@@ -84,8 +84,7 @@ export const ROLE_ACTIONS: IamActions = {
 };
 
 /**
- * Returns a trust policy in its stored form. It may name an account that does not exist yet,
- * because no other account will get that id.
+ * Validates a trust policy, and returns its stored form. Accounts that it names need not exist.
  *
  * @throws S3Error MalformedPolicy, also for users and roles that do not exist.
  */
