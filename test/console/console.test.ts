@@ -710,7 +710,7 @@ step('kills a zone on game day; requests go on, and the repair finishes', async 
   await root.sees('Not more, because');
 });
 
-step('explains a cluster without a quorum, and ends a session for good', async () => {
+step('explains a cluster without a quorum, and ends a session permanently', async () => {
   const { page } = root;
   await page.goto('/overview');
   const [copy, id] = [

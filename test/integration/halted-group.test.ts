@@ -130,7 +130,7 @@ describe('an entry that a replica cannot apply', () => {
     return all.sort((a, b) => rank(a) - rank(b)).map(({ nodeId }) => nodeId);
   }
 
-  it('H1, H2: halts only its group, also after a restart, until an operator skips it for good', async () => {
+  it('H1, H2: halts only its group, also after a restart, until an operator skips it permanently', async () => {
     buggy = new Set(await nodeIds());
     const failed = await haltOn(3);
     expect(failed).toMatchObject({

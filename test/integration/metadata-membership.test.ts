@@ -68,7 +68,7 @@ class Writer {
   }
 }
 
-describe('a metadata node that is lost for good', () => {
+describe('a metadata node that is permanently lost', () => {
   const cluster = new MetadataCluster();
   let gateway: MetadataAdministration;
   let admin: MetadataAdministration;

@@ -16,6 +16,7 @@ const ERASURE_PROFILE = { '--profile': '--erasure-profile' };
 const ALIASES: Readonly<Record<string, Alias>> = {
   bench: { path: ['cluster', 'bench'] },
   clock: { path: ['cluster', 'clock'] },
+  'config show': { path: ['config', 'show'], options: ERASURE_PROFILE },
   encrypt: { path: ['bucket', 'encrypt'] },
   explain: { path: ['bucket', 'explain'] },
   gameday: { path: ['cluster', 'gameday'] },

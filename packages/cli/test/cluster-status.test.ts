@@ -121,7 +121,7 @@ describe('the first line of azimuth status', () => {
     ['healthy: the cluster can survive the loss of any one zone; nothing to do', {}],
     [
       'degraded: the cluster cannot survive another failure (zone b is down); start it again, ' +
-        'and read what it prints if it refuses; if it is gone for good, run `azimuth zone retire b`',
+        'and read what it prints if it refuses; if it is permanently lost, run `azimuth zone retire b`',
       { map: makeMap('b') },
     ],
     [

@@ -107,6 +107,7 @@ describe('the command lines of 1.0', () => {
       '--profile east storage-class set GLACIER --profile=6+3',
       '--profile east cluster storage-class set GLACIER --erasure-profile=6+3',
     ],
+    ['config show --profile 4+2', 'config show --erasure-profile 4+2'],
     ['jobs pause repair', 'jobs pause repair'],
     ['constructor', 'constructor'],
   ])('reads `%s` as `%s`', (line, expanded) => {

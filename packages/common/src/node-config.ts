@@ -53,7 +53,8 @@ export const NODE_CONFIG_SHAPE = {
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
   /**
    * Protection of shard traffic: `crc` authenticates requests with an HMAC, `secure` adds mutual
-   * TLS, and `insecure-plain` is unprotected.
+   * TLS, and `insecure-plain` is unprotected. All roles of all servers need the same value, so it is
+   * not allowed in a role's section.
    */
   bulkMode: unsafe(bulkModeSchema.default('crc'), (mode) => mode === 'insecure-plain'),
   /**

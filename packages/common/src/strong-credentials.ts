@@ -22,13 +22,17 @@ const WELL_KNOWN_SECRETS: ReadonlySet<string> = new Set([
  *
  * @throws StoreError INVALID_ARGUMENT with the broken rule, never with the value.
  */
-export function requireStrongCredentials(accessKey: string, secretKey: string): void {
+export function requireStrongCredentials(accessKey?: string, secretKey?: string): void {
   const refuse = (configuration: string): never => {
     throw new StoreError('INVALID_ARGUMENT', { configuration });
   };
-  if (accessKey.length < ACCESS_KEY_LENGTH_MIN || !/^[A-Za-z0-9_-]+$/.test(accessKey)) {
+  if (
+    accessKey !== undefined &&
+    (accessKey.length < ACCESS_KEY_LENGTH_MIN || !/^[A-Za-z0-9_-]+$/.test(accessKey))
+  ) {
     refuse(`accessKey: at least ${ACCESS_KEY_LENGTH_MIN} letters, digits, - or _`);
   }
+  if (secretKey === undefined) return;
   if (secretKey.length < SECRET_KEY_LENGTH_MIN) {
     refuse(`secretKey: at least ${SECRET_KEY_LENGTH_MIN} characters`);
   }

@@ -63,7 +63,7 @@ describe('C1: a session ends', () => {
     expect(isValid()).toBe(false);
   });
 
-  it('for good, although the record of many sign-outs stays small', () => {
+  it('permanently, although the record of many sign-outs stays small', () => {
     const times = Array.from({ length: 100 }, (_, at) => (at * 37) % 100);
     const ended = times.reduce<ReturnType<typeof withEnded>>(
       (before, ms) => withEnded(before, { userId: 'u', fromMs: ms, toMs: ms, expiresMs: ms }),

@@ -110,7 +110,7 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#setFaults(NO_FAULTS, names);
   }
 
-  /** Nodes with disk errors since the last `healFaults`. The cluster fences such disks for good. */
+  /** Nodes with disk errors since the last `healFaults`. The cluster fences such disks permanently. */
   nodesWithFailingDisks(): readonly string[] {
     return this.#failing;
   }

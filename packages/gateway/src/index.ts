@@ -5,3 +5,4 @@ export { runGateway } from './main';
 export { OPERATIONS, isRefused } from './s3/operations';
 export type { RefusedOperation } from './s3/operations';
 export { defaultBodyMemoryBytes } from './machine-limits';
+export { loadServerCertificate } from './server-certificate';

@@ -106,7 +106,7 @@ it('a node has forgotten what a peer remembers of it, or what only its disks hav
   expect(hasForgotten(own, historyOf('a1 10'), [peerWith(4)])).toBe(true);
 });
 
-it('committed entries bind a vote for good, and others while their holder can lead', () => {
+it('committed entries bind a vote permanently, and others while their holder can lead', () => {
   const committed = { term: 1, index: 7 };
   const heard = floorOf('root', NO_FLOOR, [nodeOf('a1 9', { committed }), nodeOf('a1 3')]);
   expect(heard).toEqual({ committed, floor: { term: 1, index: 9 } });

@@ -52,7 +52,7 @@ export async function findVersion(
     await access.require('s3:GetObjectVersion', target);
   }
   if (found !== 'gone') return version;
-  const message = 'The version that was current at that time has been deleted for good.';
+  const message = 'The version that was current at that time has been permanently deleted.';
   throw new S3Error('NoSuchVersion', { Key: location.key }, { message });
 }
 

@@ -89,7 +89,7 @@ export class CopyQueue {
     return task;
   }
 
-  /** Removes a task that has succeeded or failed for good, and unblocks its key's next task. */
+  /** Removes a task that has succeeded or failed permanently, and unblocks its key's next task. */
   finish(task: CopyTask): void {
     const tasks = required(this.#keys.get(task.key), 'tasks of the key');
     tasks.shift();

@@ -25,6 +25,7 @@ import type { ServerConfig } from './server-config';
 import type { ServerContext } from './server-context';
 import { diskPaths, readDisks, requireOwnDisks } from './server-disks';
 import { ServerRoles } from './server-roles';
+import { checkSettings } from './settings/check-settings';
 import { inputsOf, logWarnings, resolveSettings } from './settings/resolve-settings';
 import type { Settings } from './settings/resolve-settings';
 import { planStartup } from './startup-plan';
@@ -64,6 +65,7 @@ export async function runServer(
   const launch =
     workerCommand && config.workers > 1 ? launcherOf(workerCommand, sources.env) : null;
   const settings = await resolveSettings(sources, files, config.roles, config);
+  await checkSettings(config, settings, files);
   const ports = portsOf(config, settings);
   await requireFreePorts(host.network, config, Object.values(ports));
   const found = readDirectories(files, config, await readDisks(diskPaths(config), host));

@@ -153,7 +153,7 @@ export function refuseMissing(data: string, directory: string, reason: string): 
   const command = `azimuth server declare-lost ${directory} --data ${data}`;
   throw invalidArgument(
     reason,
-    `mount or restore ${directory}; if it is gone for good, run \`${command}\``,
+    `mount or restore ${directory}; if it is permanently lost, run \`${command}\``,
   );
 }
 

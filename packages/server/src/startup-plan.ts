@@ -44,15 +44,20 @@ export function planStartup(config: ServerConfig, found: FoundDirectories): Star
     const hint = 'run `azimuth metadata recover` or `azimuth backup restore` again';
     throw invalidArgument('a recovery or a restore of this server was interrupted', hint);
   }
+  requireSameNameAndZone(config, state);
+  const change = reconcileReplica(data, state, replica);
+  requireOwnDisks(config, state, disks.found, disks.unread);
+  return { kind: 'resume', state, change };
+}
+
+/** Rejects a name or zone other than at the first startup. @throws StoreError INVALID_ARGUMENT */
+export function requireSameNameAndZone(config: ServerConfig, state: ServerState): void {
   const wanted = nameAndZoneOf(config, state);
   for (const key of ['zone', 'name'] as const) {
     if (state[key] === wanted[key]) continue;
     const reason = `this server has the ${key} ${state[key]}, not ${wanted[key]}`;
     throw invalidArgument(reason, `omit --${key}`);
   }
-  const change = reconcileReplica(data, state, replica);
-  requireOwnDisks(config, state, disks.found, disks.unread);
-  return { kind: 'resume', state, change };
 }
 
 function planInitialization(config: ServerConfig, found: FoundDirectories): StartupPlan {

@@ -9,6 +9,7 @@ import { systemHost } from '@azimuth/runtime';
 import { ROLES } from '../src/roles';
 import { runServer } from '../src/run-server';
 import { parseServerConfig } from '../src/server-config';
+import { freshState, writeState } from '../src/server-state';
 import { explainSettings } from '../src/settings/explain-settings';
 import { bootstrapWarnings, inputsOf, resolveSettings } from '../src/settings/resolve-settings';
 import { loadSchema } from '../src/settings/settings-schema';
@@ -44,12 +45,36 @@ it.each([
   [{ storage: 1 }, /settings.json: storage/],
   [{ metadata: { whenEmpty: 'bootstrap' } }, /metadata.whenEmpty: the server derives it/],
   [{ metadata: { scrubPeriodMs: 1 } }, /metadata.scrubPeriodMs: Too small/],
-  [{ metadata: { bulkMode: 'secure' } }, /metadata.bulkMode: this role does not use it/],
+  [{ storage: { diskSharers: {} } }, /storage.diskSharers: this role does not use it/],
+  [{ storage: { bulkMode: 'secure' } }, /storage.bulkMode: all roles need the same value/],
+  [{ profile: '2+1', metadata: { erasureProfile: { k: 4, m: 2 } } }, /erasureProfile differ/],
+  [{ httpsPort: 9443 }, /httpsPort needs httpsCertificate/],
+  [{ gateway: { consolePort: 9001 } }, /consolePort and the metadata role both use port 9001/],
+  [{ websitePort: 9000 }, /websitePort and gateway.httpPort both use/],
+  [{ secretKey: 'short' }, /secretKey: at least/],
   [{ buckets: 'photos,Reports' }, /buckets.1: not a valid bucket name/],
   [{ data: undefined, nodeId: 'a', roles: ['storage', 'gateway'] }, /a static node has one role/],
 ])('rejects %j before it writes anything', async (settings, message) => {
   await expect(runServer({ file: fileWith(settings) }, systemHost)).rejects.toThrow(message);
+  await expect(explain(settings)).rejects.toThrow(message);
   expect(existsSync(data)).toBe(false);
+});
+
+it.each(['AZIMUTH_STORAGE_BULK_MODE', 'AZIMUTH_STORAGE_RPC_PORT'])('rejects %s', async (name) => {
+  await expect(explain({}, { env: { [name]: '5' } })).rejects.toThrow(name);
+});
+
+it('shows no default in place of what an existing cluster has fixed', async () => {
+  const config = parseServerConfig({ flags: { data: directory } }, systemHost);
+  const metadataPeers = [{ nodeId: 'a', zone: 'a', host: 'a', port: 1 }];
+  const cluster = { clusterId: '0'.repeat(32), region: 'eu', indexGroups: 1, metadataPeers };
+  const state = freshState(config, null, Buffer.alloc(32), systemHost.random);
+  writeState(systemFiles, directory, { ...state, cluster });
+  expect((await explain({ data: directory })).values).toMatchObject({
+    region: ['eu', 'data directory'],
+    'metadata.erasureProfile': ['(unknown offline)', 'cluster'],
+  });
+  await expect(explain({ data: directory, zone: 'b' })).rejects.toThrow('the zone a, not b');
 });
 
 it.each([
@@ -80,15 +105,16 @@ it('keeps the meaning of the names of 1.0', async () => {
 
 it.each([
   [{ join: 'a', reserveBytes: 1, bulkMode: 'secure', copiesPerDestinationMax: 1 }, []],
-  [{ region: 'eu', profile: '4+2', lameDuckMs: 5000, httpsPort: 9443, logLevel: 'warn' }, []],
+  [{ region: 'eu', profile: '4+2', lameDuckMs: 5000, websitePort: 80, logLevel: 'warn' }, []],
   [{ repairOperationsPerSecond: 5 }, ['ambiguous repairOperationsPerSecond']],
   [{ repairOperationsPerSecond: 5, httpsPort: 'none', roles: 'storage' }, []],
   [{ consolePort: 'any', diskPaths: 7 }, ['ignored consolePort', 'ignored diskPaths']],
+  [{ websitePort: 9001, roles: 'gateway' }, []],
   [{ reserveBytes: -1 }, ['invalid metadata.reserveBytes']],
   [{ garbageGraceMs: 0, leavingAgeMinMs: 1e9 }, ['unsafe curator.garbageGraceMs']],
   [{ oidcLoopbackHttp: true, tellsLogPositions: false }, ['unsafe gateway.oidcLoopbackHttp']],
   [{ lifecycleDaySeconds: 1 }, ['unsafe metadata.lifecycleDaySeconds']],
-  [{ storage: { bulkMode: 'insecure-plain' } }, ['unsafe storage.bulkMode']],
+  [{ bulkMode: 'insecure-plain', roles: 'storage' }, ['unsafe storage.bulkMode']],
 ])('accepts %j with the warnings %j', async (settings, warnings) => {
   expect(await explain(settings)).toMatchObject({ warnings });
 });
@@ -132,7 +158,7 @@ it('lets a static node set what a server manages', async () => {
 });
 
 it('shows no secret', async () => {
-  const secret = `${'A'.repeat(43)}=`;
+  const secret = Buffer.from('thirty-two bytes that are secret').toString('base64');
   const url = 'https://example.test';
   const shown = await explain({
     clusterSecret: secret,

@@ -38,7 +38,7 @@ it.each([
     ['recovery loss list', 'recovery loss accept'],
   ],
   ['read `azimuth recovery report`, and then run `azimuth recovery finish`', ['recovery finish']],
-  ['start it; if it is gone for good, run `azimuth zone retire b`\nrun `azimuth a`', ['a']],
+  ['start it; if it is permanently lost, run `azimuth zone retire b`\nrun `azimuth a`', ['a']],
   ['read the page before you run `azimuth server declare-lost history`', []],
 ])('follows only the advice that applies: %s', (output, commands) => {
   expect(parseAdvice(output).map(({ args }) => args.join(' '))).toEqual(commands);

@@ -229,7 +229,7 @@ class RaftSimulation {
       if (leaders.length !== 1 || membership === undefined) {
         throw new Error(`liveness: ${String(leaders.length)} leaders of ${group}`);
       }
-      if (!membership.isSettled) throw new Error(`liveness: ${group} is in a change for good`);
+      if (!membership.isSettled) throw new Error(`liveness: ${group} is in a change permanently`);
       for (const node of nodes) {
         // A node that is not a voter may have been removed before it learned of its removal.
         if (!membership.configuration.voters.includes(node.id)) continue;

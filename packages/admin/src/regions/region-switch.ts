@@ -9,7 +9,7 @@ export interface Backlog {
   readonly bytes: number;
   /** Time of the oldest unreplicated change; null if there is none, or it is unknown. */
   readonly sinceMs: number | null;
-  /** Versions that will not arrive by themselves, because their copy failed for good. */
+  /** Versions that will not arrive by themselves, because their copy failed permanently. */
   readonly failedVersions: number;
   /** Buckets of which nothing is copied to the other region. */
   readonly bucketsWithoutCopy: readonly string[];

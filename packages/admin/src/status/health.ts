@@ -71,7 +71,7 @@ function stopsOf({ metadata, haltedGroups, clusterId, raftGroups }: CheckedStatu
     return [unresponsiveNode(only)];
   if (2 * responding <= voters.length) {
     const reason = `no quorum: ${responding} of ${counted(voters.length, 'metadata node')} respond`;
-    const advice = `start each missing server, ${IF_REFUSED}; if they are gone for good, ${RECOVERY}`;
+    const advice = `start each missing server, ${IF_REFUSED}; if they are permanently lost, ${RECOVERY}`;
     return [{ reason, advice }];
   }
   const old = metadata.find(({ isOlderThanDisks }) => isOlderThanDisks);
@@ -159,7 +159,7 @@ function unresponsiveNode({ nodeId, state }: CheckedStatus['metadata'][number]):
   const giveUp = state === 'host' ? `run \`azimuth metadata remove ${nodeId}\`` : RECOVERY;
   return {
     reason: `the metadata node ${nodeId} does not respond`,
-    advice: `start its server, ${IF_REFUSED}; if it is gone for good, ${giveUp}`,
+    advice: `start its server, ${IF_REFUSED}; if it is permanently lost, ${giveUp}`,
   };
 }
 
@@ -172,7 +172,7 @@ function outageProblem({ scope, name, reason }: OutageStatus): Problem {
     scope === 'zone'
       ? `run \`azimuth zone retire ${name}\``
       : `add a server to its zone, run \`azimuth node replace ${name} --wait\`, and then \`azimuth node remove ${name}\``;
-  const advice = `start it again, ${IF_REFUSED}; if it is gone for good, ${giveUp}`;
+  const advice = `start it again, ${IF_REFUSED}; if it is permanently lost, ${giveUp}`;
   return { reason: `${what} is down`, advice };
 }
 

@@ -110,7 +110,7 @@ export function warningsOf(
     .filter(({ nodeId, zone }) => (scope === 'zone' ? zone : serverNameOf(nodeId)) === name)
     .map(
       ({ nodeId }) =>
-        `a drain does not move the metadata of ${nodeId}; before you switch that off for good, ` +
+        `a drain does not move the metadata of ${nodeId}; before you switch that off permanently, ` +
         `run \`azimuth metadata remove ${nodeId}\`, and wait until it has left \`azimuth metadata list\``,
     );
 }

@@ -175,7 +175,7 @@ function addVerify(command: CliCommand): void {
     };
   };
   command
-    .summary('read every copy of a backup; exit with 2 when one is damaged')
+    .summary('read every copy of a backup; exit with 2 when one is missing or corrupt')
     .option(...FROM)
     .option(...ID)
     .json()

@@ -96,7 +96,7 @@ function addEndCommands(command: CliCommand): void {
     });
   command
     .command('finish')
-    .summary('verify, and then let go of the source for good')
+    .summary('verify, and then detach from the source permanently')
     .option(...BUCKETS)
     .option('--skip-verify', 'compare only the listings')
     .option('--force', 'also when the sides differ, or the source is gone')

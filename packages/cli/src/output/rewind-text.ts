@@ -40,7 +40,7 @@ function describeRetention(retention: DefaultRetention | null): string[] {
 export function describeInexact(exactSinceMs: number | null): string[] {
   if (exactSinceMs === null) return [];
   return [
-    `warning: the bucket has no record of some versions that were deleted for good up to ${renderTime(exactSinceMs)}. ` +
+    `warning: the bucket has no record of some versions that were permanently deleted up to ${renderTime(exactSinceMs)}. ` +
       'Their keys get an older version, or a delete marker.',
   ];
 }

@@ -34,7 +34,7 @@ export async function makeCurrent(bucket: string, version: Entry): Promise<void>
   if (textAt(versioning, 'Status') !== 'Enabled')
     throw new Refusal(
       'Suspended',
-      'This would replace a version for good.',
+      'This would replace a version permanently.',
       'Enable versioning first.',
     );
   await copyObject(bucket, version, { bucket, key: version.key }, true);

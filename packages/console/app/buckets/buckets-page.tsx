@@ -51,7 +51,7 @@ export function BucketsPage() {
             lock: {
               label: 'Allow Object Lock',
               type: 'checkbox',
-              about: 'Versions can then be locked. This keeps older versions too, for good.',
+              about: 'Versions can then be locked. This keeps older versions too, permanently.',
             },
           },
           action: 'Create',

@@ -195,7 +195,8 @@ export function Lifecycle({ bucket }: OfBucket) {
   );
   const warning = (
     <Stack>
-      The rule acts within seconds, also on old objects. What it deletes is gone for good.{preview}
+      The rule acts within seconds, also on old objects. What it deletes is permanently lost.
+      {preview}
     </Stack>
   );
   return (

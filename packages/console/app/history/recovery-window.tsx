@@ -36,7 +36,7 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
     <DialogButton
       dialog={{
         title: 'Set the window',
-        text: 'For so many days, a rewind can bring back what was deleted for good, even the bucket. What the window keeps counts against quotas.',
+        text: 'For so many days, a rewind can bring back what was permanently deleted, even the bucket. What the window keeps counts against quotas.',
         fields: {
           days: {
             label: 'Days',
@@ -52,7 +52,7 @@ export function RecoveryWindow({ bucket }: { readonly bucket: string }) {
     />
   );
   return (
-    <Section title="Recovery window" about="Keeps what is deleted for good." actions={button}>
+    <Section title="Recovery window" about="Keeps what is permanently deleted." actions={button}>
       <Loaded query={query}>
         {() => (
           <Group gap="sm">

@@ -84,8 +84,8 @@ function Preview({ bucket, folder, to }: Record<'bucket' | 'folder' | 'to', stri
           {data.exactSinceMs !== null && (
             <Notice tone="warn" title="The bucket has forgotten some versions.">
               <Text size="sm">
-                They were deleted for good up to {time(data.exactSinceMs)}. Their keys get an older
-                version, or a delete marker.
+                They were permanently deleted up to {time(data.exactSinceMs)}. Their keys get an
+                older version, or a delete marker.
               </Text>
             </Notice>
           )}

@@ -213,9 +213,9 @@ export function VersionActions({
       )}
       <DialogButton
         dialog={{
-          title: 'Delete this version for good',
+          title: 'Delete this version permanently',
           text: <>Only a recovery window, if the bucket has one, keeps this version of {name}.</>,
-          action: 'Delete for good',
+          action: 'Delete permanently',
           isDangerous: true,
           run: () => deleteVersion(bucket, entry),
         }}

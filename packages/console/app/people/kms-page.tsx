@@ -132,7 +132,7 @@ function Controls({ KeyId, KeyState }: Key) {
       {button(
         'Delete',
         'ScheduleKeyDeletion',
-        `The key stops working now, and is destroyed in ${DELETION_DAYS} days. Then all objects under it are lost for good.`,
+        `The key stops working now, and is destroyed in ${DELETION_DAYS} days. Then all objects under it are permanently lost.`,
         true,
       )}
     </Group>

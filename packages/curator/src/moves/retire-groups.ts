@@ -71,7 +71,7 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
 /**
  * True if the placement group has no shards left. Normally all its disks must be readable, since an
  * unreachable one may return with shards. But a group confined to one zone may have no spare for a
- * dead disk, so up to k (its data shard count) may be gone for good. That is safe: in a group of
+ * dead disk, so up to k (its data shard count) may be permanently lost. That is safe: in a group of
  * several disks, every acknowledged blob is on more than k of them, so a readable one lists it.
  */
 async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<boolean> {

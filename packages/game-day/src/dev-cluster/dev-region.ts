@@ -291,7 +291,7 @@ export class DevRegion {
   }
 
   /**
-   * Adds a node to the region for good, and starts it. A storage node joins the cluster by itself.
+   * Adds a node to the region permanently, and starts it. A storage node joins the cluster by itself.
    * A metadata node waits for `azimuth metadata add` or `replace`.
    *
    * @throws StoreError UNAVAILABLE when the region was started with `--links`, has never been

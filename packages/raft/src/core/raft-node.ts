@@ -225,7 +225,7 @@ export class RaftNode {
       sizeBytes += bytes.length;
     }
     const { uncommittedBytesMax } = state.config;
-    // Always accept one proposal, however large. Otherwise a small limit could block it for good.
+    // Always accept one proposal, however large. Otherwise a small limit could block it permanently.
     if (state.uncommittedBytes > 0 && state.uncommittedBytes + sizeBytes > uncommittedBytesMax) {
       return { refused: 'overloaded' };
     }

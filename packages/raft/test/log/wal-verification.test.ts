@@ -61,7 +61,7 @@ describe('a log that is verified while it is in use', () => {
     }
   });
 
-  it('forgets one group for good, and keeps its vote and the other groups', async () => {
+  it('forgets one group permanently, and keeps its vote and the other groups', async () => {
     const disk = new RamDisk();
     const wal = await openWritten(disk);
     const configuration = { voters: ['n1', 'n2'], outgoing: null, learners: [] };

@@ -95,7 +95,7 @@ it('R-26: a store that refuses the question about one key still gets the others'
   });
 });
 
-it('R-28: a proxy that has lost its way to the region fails no version for good', async () => {
+it('R-28: a proxy that has lost its way to the region fails no version permanently', async () => {
   open('azimuth');
   own = { [TAKES_REPLICAS_HEADER]: '1' };
   await destination.putMarker(headOf('k'), signal);

@@ -26,7 +26,7 @@ export const PAUSABLE_JOBS = {
 
 /**
  * The stored job pauses: for each job name, the wall time at which its pause expires. Every pause
- * expires, so that a forgotten one cannot stop repair for good.
+ * expires, so that a forgotten one cannot stop repair permanently.
  */
 export function pausedJobs(access: DocumentAccess): Documents<number> {
   return new Documents(access, PAUSED_JOB);

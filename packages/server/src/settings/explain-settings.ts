@@ -3,8 +3,11 @@ import type { ConfigSources } from '@azimuth/common';
 import type { Host } from '@azimuth/runtime';
 
 import { parseServerConfig } from '../server-config';
+import type { ServerConfig } from '../server-config';
 import { readState } from '../server-state';
+import { requireSameNameAndZone } from '../startup-plan';
 import { isStaticNode, listedNodes, staticRoleOf } from '../static-node';
+import { checkSettings } from './check-settings';
 import { bootstrapWarnings, resolveSettings } from './resolve-settings';
 
 /**
@@ -20,22 +23,31 @@ export async function explainSettings(configSources: ConfigSources, host: Host) 
   const server = isStaticNode(sources, host) ? null : parseServerConfig(sources, host);
   const roles = server?.roles ?? [staticRoleOf(sources, host)];
   const resolved = await resolveSettings(sources, host.files, roles, server);
-  const state = server && readState(host.files, server.data);
-  const stored: Record<string, unknown> = state?.cluster
-    ? { ...state.cluster, name: state.name, zone: state.zone }
-    : {};
+  if (server !== null) await checkSettings(server, resolved, host.files);
+  const stored = server && storedSettings(server, host);
   // Prefer these values, because `resolved` lacks the defaults that depend on the machine.
   const topLevel: Record<string, unknown> = { ...server, ...stored };
   const active = resolved.all.filter(({ isActive }) => isActive);
   const settings = active.map(({ name, field, given, value }) => {
     const { isRedacted = false, isBootstrapOnly = false } = traitsOf(field);
+    const isStored = stored !== null && name in stored;
+    if (isBootstrapOnly && stored !== null && !isStored)
+      return { name, value: '(unknown offline)', origin: 'cluster', isBootstrapOnly };
     return {
       name,
       value: isRedacted && given ? '(redacted)' : (topLevel[name] ?? value ?? null),
-      origin: name in stored ? 'data directory' : (given?.origin ?? 'default'),
+      origin: isStored ? 'data directory' : (given?.origin ?? 'default'),
       isBootstrapOnly,
     };
   });
-  const ofCluster = state?.cluster ? bootstrapWarnings(resolved, state.cluster) : [];
+  const ofCluster = bootstrapWarnings(resolved, stored ?? {});
   return { settings, warnings: [...resolved.warnings, ...ofCluster] };
+}
+
+/** Returns the settings that the data directory records; null until the server has a cluster. */
+function storedSettings(config: ServerConfig, { files }: Host): object | null {
+  const state = readState(files, config.data);
+  if (state?.cluster == null) return null;
+  requireSameNameAndZone(config, state);
+  return { ...state.cluster, name: state.name, zone: state.zone };
 }

@@ -27,6 +27,7 @@ import {
   derivedDefaults,
   isSettable,
   isShared,
+  isUniform,
   isUnused,
   loadSchema,
   managedBy,
@@ -82,7 +83,7 @@ export async function resolveSettings(
   const settable = schema.filter((each) => isSettable(each, server === null));
   const all = settable.map((definition): Setting => {
     const { name, section, key, field } = definition;
-    const names = name in defaults || section === null ? [name] : [name, key];
+    const names = namesOf(definition, name in defaults);
     const isActive = section === null || roles.includes(section);
     const given = isActive ? findSetting(names, field, loaded, files) : undefined;
     const input = given === undefined ? defaults[name] : given.input;
@@ -94,14 +95,18 @@ export async function resolveSettings(
   });
 
   const active = all.filter(({ isActive }) => isActive);
-  const ignored = ignoredSettings(schema, all, loaded);
+  const ignored = [
+    ...ignoredSettings(schema, all, loaded),
+    ...ignoredVariables(schema, all, loaded),
+  ];
   const errors = new Set([
-    ...ignored.filter(isInSection).map(({ setting, reason }) => `${setting}: ${reason}`),
+    ...ignored
+      .filter(({ setting }) => hasRolePrefix(schema, setting))
+      .map(({ setting, reason }) => `${setting}: ${reason}`),
     ...active.flatMap((each) => (server !== null && isTolerated(each) ? [] : each.errors)),
   ]);
   if (errors.size > 0) throw invalidArgument(`wrong settings: ${[...errors].join('; ')}`);
-  const variables = ignoredVariables(schema, all, loaded);
-  const warnings = [...ignored, ...variables, ...ambiguities(active), ...active.flatMap(risksOf)];
+  const warnings = [...ignored, ...ambiguities(active), ...active.flatMap(risksOf)];
   return { all, warnings };
 }
 
@@ -136,12 +141,21 @@ function flatten(values: Readonly<Record<string, unknown>>): Record<string, unkn
   return Object.fromEntries(entries);
 }
 
+function namesOf(definition: SettingDefinition, hasDerivedDefault: boolean): string[] {
+  const { name, section, key } = definition;
+  if (section === null || isUniform(definition)) return [key];
+  return hasDerivedDefault ? [name] : [name, key];
+}
+
 function definitionOf(schema: readonly SettingDefinition[], name: string) {
   return schema.find((each) => each.name === name || each.key === name);
 }
 
-function isInSection({ setting }: SettingWarning): boolean {
-  return setting.includes('.');
+function hasRolePrefix(schema: readonly SettingDefinition[], nameOrVariable: string): boolean {
+  return schema.some(
+    ({ name, section }) =>
+      section !== null && [name, environmentName(name)].includes(nameOrVariable),
+  );
 }
 
 /**
@@ -164,7 +178,7 @@ function ignoredSettings(
     .map(([name]) => ignore(name, definitionOf(schema, name)));
 }
 
-/** Warnings for `AZIMUTH_*` variables without effect. Not errors, because Kubernetes sets some. */
+/** Warnings for `AZIMUTH_*` variables without effect, such as those that Kubernetes sets. */
 function ignoredVariables(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],
@@ -185,6 +199,7 @@ function ignore(setting: string, definition: SettingDefinition | undefined): Set
 function whyIgnored(definition: SettingDefinition | undefined): string {
   if (definition === undefined) return 'no such setting';
   if (definition.section === null) return 'a static node does not have it';
+  if (isUniform(definition)) return `all roles need the same value; set ${definition.key} instead`;
   if (isUnused(definition)) return 'this role does not use it';
   const source = managedBy(definition);
   if (source === undefined) return `set ${definition.name} instead`;

@@ -46,7 +46,7 @@ const MANAGED = {
 } satisfies Record<string, keyof ServerConfig>;
 
 /** Fields of the role schemas on which an operator's value would have no effect. */
-const UNUSED = ['metadata.bulkMode', 'metadata.rootKey', 'storage.rootKey', 'storage.diskSharers'];
+const UNUSED = ['metadata.rootKey', 'storage.rootKey', 'storage.diskSharers'];
 
 /** The settings that a server computes for its roles (gateway, storage and so on). */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
@@ -74,6 +74,11 @@ function define(section: NodeRole | null, schema: { shape: Record<string, z.ZodT
 export function managedBy({ section, key }: SettingDefinition): string | undefined {
   const sources: Partial<Record<string, string>> = MANAGED;
   return section === null ? undefined : sources[key];
+}
+
+/** True for a setting that takes no role prefix, because both ends of a connection must agree. */
+export function isUniform({ key }: SettingDefinition): boolean {
+  return key === 'bulkMode';
 }
 
 export function isUnused({ name }: SettingDefinition): boolean {

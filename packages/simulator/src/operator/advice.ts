@@ -11,7 +11,7 @@ export interface Advice {
  * Matches `azimuth status` advice to give up a machine or committed metadata. The simulated
  * operator ignores it, because the cluster must recover from injected faults without such losses.
  */
-const INAPPLICABLE = /gone for good|if it is dead|before you run|to go on without/;
+const INAPPLICABLE = /permanently lost|if it is dead|before you run|to go on without/;
 
 /**
  * Extracts the commands that the output of `azimuth status` tells the operator to run.

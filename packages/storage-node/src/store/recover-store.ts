@@ -187,7 +187,7 @@ class Recovery {
     for (const location of acknowledged) {
       if ((await index.newestSequence(location.id)) >= location.sequence) continue;
       const hasFile = numbers.has(location.segment);
-      this.#report(location, hasFile ? 'record is damaged' : 'segment file is missing');
+      this.#report(location, hasFile ? 'record is corrupt' : 'segment file is missing');
       context.table.reserveNumber(location.segment);
       this.#maxSequence = Math.max(this.#maxSequence, location.sequence);
       await index.apply([{ kind: 'put', location }]);
@@ -252,7 +252,7 @@ class Recovery {
       const location = await index.get(head.id);
       if (location?.segment === segment.number && location.offsetBytes === position.offsetBytes) {
         // The record was acknowledged. It stays in the segment, although it is corrupt.
-        this.#report(location, 'record is damaged');
+        this.#report(location, 'record is corrupt');
         kept.push(location);
       } else if (isCorruption && (await index.newestSequence(head.id)) < 0) {
         this.#report(head, corruption.problem);

@@ -69,7 +69,7 @@ export function addRewindCommands(bucket: CliCommand): void {
     .calls('UndeleteBucket', { text: describeUndelete });
   bucket
     .command('purge <bucket> <key>')
-    .summary('erase for good what the recovery window keeps of a key; needs --data')
+    .summary('permanently erase what the recovery window keeps of a key; needs --data')
     .option(...ID)
     .calls('PurgeKey', { text: describePurge });
 }
@@ -155,5 +155,5 @@ export function recoveryWindowCommand(context: CliContext): CliCommand {
     .command('list')
     .summary('show the windows, what they keep, and the deleted buckets')
     .calls('ListRecoveryWindows', { text: renderWindows });
-  return command.summary('keep what is deleted for good, so that it can be brought back');
+  return command.summary('keep what is permanently deleted, so that it can be brought back');
 }
