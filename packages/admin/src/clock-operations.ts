@@ -19,8 +19,8 @@ export const CLOCK_OPERATIONS = {
 };
 
 /**
- * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 gave that reason to
- * versions that seemed future-dated, which they may no longer be after `AcceptClock`.
+ * Retries replications that failed as `SrcObjectNotEligible`. Release 1.0 failed versions that way
+ * if their timestamps seemed to be in the future. Accepting a clock jump can make them valid.
  */
 async function retryRefusedCopies({ metadata, view }: Call): Promise<void> {
   const indexGroups = indexGroupsOf(view.map());

@@ -14,7 +14,7 @@ export const VIEW_POLL_MS = 200;
 /** How long to wait for a node's response before treating the node as unavailable. */
 export const RESPONSE_TIMEOUT_MS = 5_000;
 export const IN_TIME = { timeoutMs: RESPONSE_TIMEOUT_MS };
-/** Queries that one operation has in flight. */
+/** Maximum concurrent queries of one admin operation. */
 export const PARALLEL_MAX = 8;
 
 /** Access to the cluster with the `admin` identity. */
@@ -30,7 +30,7 @@ export interface ClusterAccess extends NetworkContext {
   readonly rootKey: Buffer | null;
   /** The access key of the root. Absent when the admin settings do not have it. */
   readonly rootAccessKeyId?: string | undefined;
-  /** True if our configured root credentials differ from those that the server started with. */
+  /** True if `rootAccessKeyId` may be wrong, as the server started with other root credentials. */
   readonly isRootAccessKeyUnproven?: boolean | undefined;
   /** Name of the region. Null when the admin settings do not have it. */
   readonly region: string | null;
@@ -58,7 +58,8 @@ export async function requireMap(cluster: Pick<ClusterAccess, 'map'>): Promise<C
 /**
  * Returns the configured root keys that the cluster needs, concatenated, the current one first.
  *
- * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE if none is recorded
+ * @throws StoreError KMS_UNAVAILABLE for a missing or wrong key; UNAVAILABLE if the metadata does
+ *   not say yet which keys are in use
  */
 export async function requireRootKey(cluster: ClusterAccess): Promise<Buffer> {
   return (await recordedRootKey(cluster)).encryptionKeys();

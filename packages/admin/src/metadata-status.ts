@@ -15,7 +15,7 @@ export interface MetadataResponses {
   readonly statuses: readonly MetadataStatus[];
 }
 
-/** Queries the status of all metadata nodes, including those not listed in `metadataPeers`. */
+/** Queries the status of all metadata nodes: the configured ones, and any others they know of. */
 export async function queryMetadataNodes(
   { metadata, metadataPeers }: ClusterAccess,
   timeoutMs = RESPONSE_TIMEOUT_MS,

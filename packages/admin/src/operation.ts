@@ -12,7 +12,7 @@ export const timeLimitSeconds = z.number().nonnegative().default(86_400);
 export type Fields<Shape extends z.ZodRawShape> = z.output<z.ZodObject<Shape>>;
 
 export interface Call<Step = never> extends ClusterAccess {
-  /** A backup store on the caller's side. The caller performs its I/O for this call. */
+  /** Where to export a backup. Its reads and writes run in the process that made the admin call. */
   readonly callerStore: Omit<BackupStore, 'name'> | undefined;
   /** True on the S3 port: the caller has proven an access key, but not the cluster secret. */
   readonly isRemote: boolean;
@@ -31,11 +31,12 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly input: z.ZodType<unknown, Input>;
   /** True if the operation changes nothing and returns no key material. */
   readonly isReadOnly: boolean;
-  /** True if the operation first waits for the cluster map, so that it can use `view`. */
+  /** True if the operation must first wait for the cluster map, which takes a Raft quorum. */
   readonly needsQuorum: boolean;
   /**
-   * True if the operation needs the cluster secret, and so is refused on the S3 port. Set for
-   * sensitive operations, and for those whose streamed output must not be lost in transit.
+   * True if the operation must be run on a server, with the cluster secret, and not through the
+   * HTTP admin API. Set for sensitive operations, and for those that treat streamed output as
+   * delivered once sent, since a broken connection would lose it.
    */
   readonly needsLocalCaller?: boolean;
   readonly run: (call: Call<Step>, input: never) => Result | Promise<Result>;

@@ -101,7 +101,7 @@ export class StorageInspector {
     }));
   }
 
-  /** Counts the node's shard uploads in progress; null if it or a worker does not respond. */
+  /** Counts the node's shard uploads in progress; null unless all its processes respond. */
   async countUploads(node: StorageNodeEntry): Promise<number | null> {
     const response = await this.#call(node, 'GetStatistics', {});
     return response === null || response.isPartial ? null : response.openUploads;

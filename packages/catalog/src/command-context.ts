@@ -6,7 +6,10 @@ import type { LogTime } from './log-time';
 
 /** A command's context. Handlers take the time from its log entry, never from the local clock. */
 export interface CommandContext extends Omit<LogTime, 'steadyMs' | 'epoch'> {
-  /** The entry's log index, plus an offset that each disaster recovery raises to avoid reuse. */
+  /**
+   * The entry's Raft log index plus an offset. Each disaster recovery raises the offset, so that
+   * new entries do not repeat the numbers of lost ones.
+   */
   readonly index: number;
   readonly actor?: Actor | undefined;
   readonly request?: EventRequest | undefined;
@@ -48,8 +51,8 @@ export function handlerOf<Handlers extends object, Name extends keyof Handlers &
 }
 
 /**
- * Returns the error that halts a replica at an entry from a newer release. It is not a StoreError,
- * which would become the entry's result and let this replica's state diverge.
+ * Returns the error that halts a replica at a log entry from a newer release. A StoreError would
+ * only reject the command, and this replica would diverge from those that applied it.
  */
 export function needsUpgrade(): Error {
   return new Error('the entry is from a newer release of Azimuth; upgrade this server');

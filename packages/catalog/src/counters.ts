@@ -1,4 +1,4 @@
-/** A Raft group's counters. They live in memory and are persisted with the applied index. */
+/** The sequence numbers and statistics that a Raft state machine saves with its applied index. */
 export const COUNTER_NAMES = [
   'tombstoneHead',
   'tombstoneTail',

@@ -29,9 +29,9 @@ interface ClosedPage {
  * L1 A command is refused when it was issued more than COMMAND_RETRY_WINDOW_MS ago, or more than
  *    CLOCK_SKEW_MAX_MS in the future.
  * L2 A response is kept for the sum of both times, after which L1 refuses every duplicate. Its age
- *    is measured in `LogTime.elapsedMs`, so a wall clock that jumps and returns evicts none.
- * G1 The partly filled page is stored with the applied index; only full pages have their own
- *    records. So page boundaries do not depend on how a replica batched its log entries.
+ *    is measured on a monotonic clock (`LogTime.elapsedMs`), so wall clock jumps evict none.
+ * G1 Only full pages get their own records; the last, partial one is saved along with the applied
+ *    Raft index. So all replicas have the same pages, however they batched their log entries.
  * G2 The in-memory index says which page may contain a command. The page is always read to confirm.
  */
 export class DeduplicationTable {
@@ -40,9 +40,9 @@ export class DeduplicationTable {
   #open = Buffer.allocUnsafe(PAGE_BYTES);
   #openBytes = 0;
   #openHashes: number[] = [];
-  /** The full pages of saved command results, oldest first, numbered from `ledgerPageHead`. */
+  /** Command results are stored in batches (pages). These are the full ones, oldest first. */
   #closed: ClosedPage[] = [];
-  /** Maps a command id's hash to the record that has its response; to several on a collision. */
+  /** By hash of a command id, the numbers of the stored pages that may hold its saved response. */
   readonly #pages = new Map<number, number | readonly number[]>();
 
   constructor(records: CheckedStore, counters: Counters) {
@@ -50,7 +50,10 @@ export class DeduplicationTable {
     this.#counters = counters;
   }
 
-  /** The newest command results, too few to fill a page. The caller saves them for {@link load}. */
+  /**
+   * Command results are stored in pages. This is the last, partly filled page, which is not stored
+   * yet: the caller must persist it, and pass it to {@link load} after a restart.
+   */
   get open(): Buffer {
     return this.#open.subarray(0, this.#openBytes);
   }
@@ -101,8 +104,8 @@ export class DeduplicationTable {
   }
 
   /**
-   * Loads the remembered command responses from the store. `open` holds the newest ones, which do
-   * not fill a stored page yet. @throws StoreError STATE_CORRUPT
+   * Loads the responses that are kept to answer retried commands. Full pages of them come from the
+   * store; `open` is the last, unfilled page. @throws StoreError STATE_CORRUPT
    */
   load(open: Uint8Array): void {
     this.#pages.clear();
@@ -136,7 +139,7 @@ export class DeduplicationTable {
     return this.#read(page).subarray(EXPIRY_BYTES);
   }
 
-  /** Reads a stored page. Throws STATE_CORRUPT if it is missing, as after a power failure. */
+  /** Reads a stored page of the table. @throws StoreError STATE_CORRUPT if it is missing */
   #read(page: number): Buffer {
     const bytes = this.#records.get(pageKey(page));
     if (bytes === null) throw new StoreError('STATE_CORRUPT', { ledgerPage: page });
@@ -166,7 +169,7 @@ function hashOf(commandId: string): number {
   return Number.parseInt(commandId.slice(-HASH_DIGITS), 16);
 }
 
-/** Iterates over a page's responses. Format of each: id (16 bytes), length (u32), response. */
+/** Parses a stored batch of command results. Each is: command id (16 bytes), u32 length, bytes. */
 function* responsesIn(content: Buffer): Generator<readonly [at: number, response: Buffer]> {
   for (let at = 0; at < content.length;) {
     const start = at + RESPONSE_HEADER_BYTES;
@@ -183,7 +186,7 @@ function responseIn(content: Buffer, id: Buffer): Buffer | null {
   return null;
 }
 
-/** Hashes the command ids in a stored batch of responses. Avoids strings to keep startup fast. */
+/** Returns a hash of each command id in a stored batch of command results. */
 function hashesIn(content: Buffer): number[] {
   const hashes: number[] = [];
   for (

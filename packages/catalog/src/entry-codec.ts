@@ -70,7 +70,7 @@ export function describeFailure(
   }
 }
 
-/** Extracts the still-encoded command from a `propose` request to one Raft group. */
+/** Slices the command's bytes out of an encoded `propose` request, without decoding them. */
 export class CommandFinder {
   readonly #head: Buffer;
 
@@ -82,8 +82,8 @@ export class CommandFinder {
   }
 
   /**
-   * Returns the encoded command at the end of a `propose` request, or null if the request has an
-   * unexpected field layout. Decode the request first, to prove that no bytes follow the command.
+   * Returns the bytes of the command, the last field of a `propose` request; null if the preceding
+   * fields differ from those expected. The caller must have checked that nothing follows it.
    */
   find(body: Buffer): Buffer | null {
     const { length } = this.#head;

@@ -45,14 +45,14 @@ const NO_PAGE = new Uint8Array(0);
  * is hashed, changes: replicas of equal version compare those hashes to detect divergence.
  */
 export const APPLY_VERSION = 28;
-/** The code version reported for a state digest that spans an upgrade of `APPLY_VERSION`. */
+/** Stands in for `APPLY_VERSION` when a digest covers entries applied by different versions. */
 const MIXED_VERSIONS = 0;
 /**
  * The running hash by which replicas compare their state restarts after this many log entries. A
- * hash that spans two software versions cannot be compared, so it must not last forever.
+ * software upgrade makes the hash incomparable, and the restart lets comparisons resume.
  */
 const ENTRIES_PER_CHAIN = 100_000;
-/** Replicas are seldom at the same index, so they compare digests at multiples of this index. */
+/** Replicas record a state digest every this many entries, to compare them at equal indexes. */
 const ENTRIES_PER_DIGEST = 1_000;
 const DIGESTS_MAX = 16;
 
@@ -68,21 +68,20 @@ export interface CommandSet {
   enter?(entry: CommittedEntry, command: Command | undefined, nowMs: number): void;
   /** Releases the data of a rejected command, such as its uploaded blobs. */
   abandon?(command: Command, context: CommandContext, refusal: StoreError): void;
-  /** Applies a disaster recovery's first log entry, before `counters.recoveryEpoch` is raised. */
+  /** Applies the log entry that marks a disaster recovery. `recoveryEpoch` is raised afterwards. */
   recover?(args: RecoverArgs, nowMs: number): void;
   /** Removes a bounded number of expired records. */
   evict?(time: LogTime): void;
   /** Runs before a command, e.g. for quota bookkeeping. Its writes stay if the command fails. */
   prepare?(command: Command): void;
-  /** Called before the command of an entry whose time is earlier than that of the last entry. */
+  /** Called when the log's clock goes back to `nowMs`, to correct future-dated timestamps. */
   stepBack?(nowMs: number): void;
-  /** Loads the state that is kept in memory. Called after open, install and reset. */
+  /** Rebuilds the in-memory state after the store is opened, reset or replaced by a snapshot. */
   load(index: number, nowMs: number): Promise<void>;
-  /** Called when everything up to `index` is written. */
+  /** Called once the changes of all log entries up to `index` are written to the store. */
   afterApply?(index: number): void;
   /** True to answer a committed command before its changes are stored and `afterApply` runs. */
   readonly respondsEarly?: boolean;
-  /** The Raft groups that were split off from this one. See `StateMachine`. */
   readonly children?: readonly ChildGroup[];
 }
 
@@ -98,15 +97,15 @@ type Meta = [
   digestHigh: number,
   digestLow: number,
   counters: number[],
-  /** The `APPLY_VERSION` that computed the state digest; `MIXED_VERSIONS` if several did. */
+  /** The state machine version that computed the state hash; `MIXED_VERSIONS` if several did. */
   chainVersion: number,
   openPage: Uint8Array,
-  /** The time as of the last applied entry. Absent until a log entry includes a `ClockReading`. */
+  /** The last applied entry's timestamps. Absent while all entries have an older format. */
   time?: LogTime,
 ];
 
 /**
- * What all replicated state machines share: log time, deduplication of retried commands, batched
+ * What all Raft state machines share: entry timestamps, deduplication of retried commands, batched
  * writes and snapshots. `apply` returns encoded `SessionResponse`s, or null for a no-op.
  *
  * A1 The state after an entry depends only on the state before it and on the entry.
@@ -151,8 +150,10 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
 
   /**
    * Opens the state machine. A corrupt store is emptied, to be restored from a snapshot and the
-   * log. With `scanPeriodMs`, it periodically opens a store snapshot for hashing all records. The
-   * caller must then call `stateScan.read`, or that snapshot stays open.
+   * log.
+   *
+   * @param scanPeriodMs how often to open a store snapshot for an integrity scan. If set, the
+   *   caller must drive the scans with `stateScan.read`, or the snapshot stays open.
    */
   static async open<T extends CommandSet>(
     store: KeyValueStore,
@@ -250,18 +251,19 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * The state hashes that replicas compare: at recent multiples of `ENTRIES_PER_DIGEST`, and now.
-   * Empty for a while after an upgrade: a hash that spans two `APPLY_VERSION`s is not comparable.
+   * Running state hashes, for replicas to compare: at recent multiples of `ENTRIES_PER_DIGEST`, and
+   * now. Empty from an upgrade of `APPLY_VERSION` until the hash next restarts, because a hash that
+   * covers entries applied by two code versions may differ between healthy replicas.
    */
   get digests(): readonly StateMark[] {
     if (this.#chainVersion === MIXED_VERSIONS) return [];
-    // The hash covers entries that are applied but not yet written, so its index must too.
+    // `#hash()` includes applied entries not yet written to the store, as does `#visibleIndex`.
     return [...this.#digests, { index: this.#visibleIndex, hash: this.#hash() }];
   }
 
   /**
-   * Applies entries in one write. Stops before an entry at which a background `StateScan` must
-   * begin, because that sees only written state.
+   * Applies entries in one write. Ends the batch early if a periodic hash of all records
+   * (`StateScan`) is due, because that reads the store and would miss unwritten changes.
    */
   async #applyBatch(
     entries: readonly CommittedEntry[],
@@ -408,7 +410,8 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     refusal: StoreError | undefined,
   ): Buffer | null {
     if (command.name === RECOVER) {
-      // Skip deduplication and expiry: disaster recovery sends this once, and its clock may lag.
+      // The disaster recovery command is never retried, so it needs no deduplication. It skips the
+      // expiry check too, because its sender's clock may lag.
       const args = command.args as RecoverArgs;
       this.commands.recover?.(args, this.nowMs);
       this.#counters.recoveryEpoch = args.recovery.epoch;
@@ -420,7 +423,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
     this.commands.evict?.(this.#time);
     const recalled = this.#deduplication.find(command.commandId);
     if (recalled !== null) return recalled;
-    // Exempt AcceptClock: it confirms a clock jump, and that jump could make it look expired.
+    // AcceptClock never expires: the clock jump that it confirms could make the command look old.
     if (command.name !== 'AcceptClock' && this.#deduplication.isExpired(command, context)) {
       return refusalOf(new StoreError('COMMAND_EXPIRED', { nowMs }));
     }
@@ -439,17 +442,17 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
       const result = this.commands.execute(command, context) ?? null;
       return encodeRecord({ ok: true, result } satisfies SessionResponse);
     } catch (error) {
-      // Corruption or a bug must not become the command's result.
+      // Corruption or a bug may hit only this replica, so it must not become a replicated result.
       if (!(error instanceof StoreError) || error.code === 'STATE_CORRUPT') throw error;
       const after = this.#records.digest;
-      // The command wrote before it failed, so rethrow to roll back the batch (A3).
+      // A changed state hash means that the failed command wrote. Rethrow to roll that back (A3).
       if (before.high !== after.high || before.low !== after.low) throw error;
       return this.#refuse(command, context, error);
     }
   }
 
   #refuse(command: Command, context: CommandContext, refusal: StoreError): Buffer {
-    // After these two errors the gateway may retry with the same uploaded blobs, so keep them.
+    // A final refusal frees the command's uploaded blobs. After these two, a retry may reuse them.
     const isFinal = refusal.code !== 'VERSION_CHANGED' && refusal.code !== 'WRONG_GROUP';
     if (isFinal) this.commands.abandon?.(command, context, refusal);
     return refusalOf(refusal);

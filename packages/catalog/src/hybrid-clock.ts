@@ -20,7 +20,6 @@ export class HybridClock {
   readonly #clock: TimeSource;
   /** This clock's latest value. Not rounded, or advances below a millisecond would be lost. */
   #lastMs = 0;
-  /** The monotonic time at which `#lastMs` was set. */
   #readMs: number;
 
   constructor(clock: TimeSource) {

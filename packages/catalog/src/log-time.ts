@@ -1,8 +1,9 @@
 /**
  * The replicated time of a Raft group. Pure. See decision 43.
  *
- * T1 After a wall clock jump, the time with or without the jump may be right. Timestamps use the
- *    later of the two and expiry checks the earlier, so nothing expires early in either case.
+ * T1 When the wall clock jumps, we cannot tell if it went wrong or was corrected. So two times are
+ *    tracked: one includes the jump, and one ignores it. Timestamps use the later of the two and
+ *    expiry checks the earlier, so nothing expires early in either case.
  * T2 A log whose entries have no `ClockReading` yields the same times as in release 1.0.
  */
 import { BLOB_COMMIT_AGE_MAX_MS, CLOCK_TOLERANCE_MS, isFutureDated } from '@azimuth/records';
@@ -10,38 +11,38 @@ import { BLOB_COMMIT_AGE_MAX_MS, CLOCK_TOLERANCE_MS, isFutureDated } from '@azim
 /** The first state machine version whose log entries may carry a {@link ClockReading}. */
 export const CLOCK_READINGS_SINCE = 28;
 
-/** The Raft leader's wall time and jump-free time when it proposed an entry, in ms since 1970. */
+/** The Raft leader's clocks at the moment it proposed a log entry, in ms since 1970. */
 export interface ClockReading {
   /** The wall time that a majority of metadata nodes agree on. */
   readonly wallMs: number;
-  /** A jump-free time: the last trusted wall time plus the monotonic time elapsed since. */
+  /** Wall time without jumps: an earlier wall clock reading plus the monotonic time since. */
   readonly steadyMs: number;
-  /** Starts at 1, and increases each time a wall clock jump is accepted as the correct time. */
+  /** Starts at 1, and increases whenever a wall clock jump has lasted long enough to be trusted. */
   readonly epoch: number;
   /**
-   * True if the wall clock has been ahead of the jump-free time, `steadyMs`, ever since startup.
-   * The gap is then probably the time that the cluster was off, and not a clock jump.
+   * True if `wallMs` has been ahead of the time predicted by the monotonic clock ever since
+   * startup. The gap is then probably the time that the cluster was off, and not a clock jump.
    */
   readonly isStarting: boolean;
 }
 
-/** The times of the last applied entry, in ms since 1970. */
+/** The state machine's clocks as of the last applied Raft entry, in ms since 1970. */
 export interface LogTime {
   /** The wall time with which records are stamped. It may go back when a clock is corrected. */
   readonly nowMs: number;
-  /** Wall time without unconfirmed forward jumps, so that a bad clock expires no data early. */
+  /** Wall time for expiry. It follows a forward jump only once the new time has proved stable. */
   readonly trustedMs: number;
   /**
-   * The time for version ids. It can never decrease, so it ignores forward clock jumps: following a
-   * wrong one could not be undone.
+   * The time for version ids. It ignores forward clock jumps: since it must never decrease,
+   * following a wrong jump would leave it stuck in the future.
    */
   readonly orderMs: number;
-  /** A monotonic clock for measuring ages. Each log entry advances it by at most a minute. */
+  /** A monotonic clock for ages. To resist clock jumps, each log entry adds at most a minute. */
   readonly elapsedMs: number;
   /** A blob that was created before this time may have been collected, and cannot be committed. */
   readonly blobFenceMs: number;
   readonly steadyMs: number;
-  /** 1 plus the wall clock jumps accepted as correct; 0 until a log entry has a `ClockReading`. */
+  /** 1 plus the number of wall clock jumps accepted as correct; 0 before jumps are tracked. */
   readonly epoch: number;
 }
 
@@ -59,12 +60,12 @@ export function plainLogTime(nowMs: number): LogTime {
   };
 }
 
-/** Returns how far the wall clock has jumped (negative: back); 0 within `CLOCK_TOLERANCE_MS`. */
+/** Returns wall time minus the monotonic clock's prediction (`steadyMs`); 0 if within tolerance. */
 export function jumpMsOf({ wallMs, steadyMs }: ClockReading): number {
   return Math.abs(wallMs - steadyMs) > CLOCK_TOLERANCE_MS ? wallMs - steadyMs : 0;
 }
 
-/** Returns the wall time or, after a backward clock jump, the time without that jump (T1). */
+/** Returns `wallMs` or, if the wall clock has jumped back, the later `steadyMs` (T1). */
 export function latestMsOf(reading: ClockReading): number {
   return jumpMsOf(reading) < 0 ? reading.steadyMs : reading.wallMs;
 }
@@ -73,11 +74,13 @@ export function latestMsOf(reading: ClockReading): number {
 export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockReading): LogTime {
   if (reading === undefined) {
     const nowMs = Math.max(last.nowMs, entryMs);
-    // If earlier entries had clock readings (epoch > 0), this one is from offline recovery. Its
-    // time is unverified, so do not advance the clocks that expire data.
+    // Once entries carry a `reading` (epoch > 0), only offline disaster recovery writes one
+    // without. Its time is unverified, so advance only `nowMs`, and not the times by which data
+    // expires.
     return last.epoch === 0 ? plainLogTime(nowMs) : { ...last, nowMs };
   }
-  // Keep the monotonic cluster time, `steadyMs`, from going back: a new leader's reading may lag.
+  // A new leader's clock may lag, but the monotonic cluster time (`steadyMs`) must not go back. The
+  // exception is a change of `epoch`, which means that a clock jump was accepted as correct.
   const reachedMs = reading.epoch === last.epoch ? last.steadyMs : 0;
   const steadyMs = Math.max(reading.steadyMs, reachedMs);
   const isStepBack = isFutureDated(last.nowMs, Math.max(entryMs, reachedMs));
@@ -89,8 +92,8 @@ export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockRe
     trustedMs,
     orderMs: isAhead && !reading.isStarting ? steadyMs : nowMs,
     elapsedMs: last.elapsedMs + Math.min(Math.max(0, nowMs - last.nowMs), CLOCK_TOLERANCE_MS),
-    // Blobs created before `blobFenceMs` cannot commit. Keep it behind the wall clock, or all new
-    // uploads would fail after the clock steps back.
+    // Blobs dated before `blobFenceMs` cannot commit. New blobs are dated by the wall clock, so
+    // stay behind it, or all uploads would fail after the clock steps back.
     blobFenceMs: Math.min(
       Math.max(last.blobFenceMs, trustedMs - BLOB_COMMIT_AGE_MAX_MS),
       reading.wallMs - CLOCK_TOLERANCE_MS,

@@ -20,7 +20,7 @@ export type Lines = string | readonly string[];
 /** How a command prints an admin operation's result and progress. Omitted parts print nothing. */
 export interface Output<Name extends OperationName> {
   readonly text?: (result: ResultOf<Name>, input: InputOf<Name>) => Lines;
-  /** The documents that `--json` prints instead of `text`, one a line. Default: the result. */
+  /** The values that `--json` prints instead of `text`, one per line. Default: the result. */
   readonly json?: (result: ResultOf<Name>, input: InputOf<Name>) => readonly unknown[];
   /** Renders one progress step. `--json` prints the step itself. */
   readonly progress?: (step: StepOf<Name>, input: InputOf<Name>) => Lines;
@@ -39,7 +39,7 @@ export class AdminSession {
   readonly #bar: ProgressBar;
   readonly #connections = new Map<ClusterLocation, Promise<AdminCaller>>();
 
-  /** @param locations the target region of the operations, followed by any other regions */
+  /** @param locations how to reach each region. Operations go to the first one by default. */
   constructor(context: CliContext, locations: readonly ClusterLocation[], isJson = false) {
     this.context = context;
     this.#locations = locations;
@@ -52,7 +52,7 @@ export class AdminSession {
     return this.#apiAt(required(this.#locations[0], 'location'));
   }
 
-  /** The root keys in the local settings, unverified, by fingerprint. Empty if remote. */
+  /** The root keys in this machine's settings, by fingerprint. Empty for a remote cluster. */
   rootKeys(): ReadonlyMap<string, Buffer> {
     const location = required(this.#locations[0], 'location');
     return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);

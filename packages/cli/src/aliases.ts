@@ -12,7 +12,7 @@ interface Alias {
 
 const ERASURE_PROFILE = { '--profile': '--erasure-profile' };
 
-/** Replacements for renamed CLI commands, by their old name of one or two words. Two words win. */
+/** Replacements for renamed CLI commands, by old name. The longest matching name wins. */
 const ALIASES: Readonly<Record<string, Alias>> = {
   bench: { path: ['cluster', 'bench'] },
   clock: { path: ['cluster', 'clock'] },

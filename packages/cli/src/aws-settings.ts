@@ -49,7 +49,10 @@ async function readProfiles({ env, files }: CliContext) {
   return (await import('@smithy/core/config')).parseKnownFiles(paths);
 }
 
-/** Throws "no AWS profile" if one was named: by `profile` or, without `url`, by `AWS_PROFILE`. */
+/**
+ * Call when the AWS profile was not found. Throws if the user asked for it by name, except through
+ * `AWS_PROFILE` when the endpoint `url` is known anyway.
+ */
 function refuseMissingProfile(
   profile: string | undefined,
   url: string | undefined,

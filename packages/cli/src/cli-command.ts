@@ -26,7 +26,7 @@ interface Binding<Name extends OperationName> extends Output<Name> {
   readonly fields?: Readonly<Record<string, keyof InputOf<Name>>>;
 }
 
-/** An `azimuth` command. Admin commands define their action with `calls` or `runs`. */
+/** A command or subcommand of the `azimuth` CLI. */
 export class CliCommand extends Command {
   readonly context: CliContext;
   #isForAllRegions = false;
@@ -50,7 +50,7 @@ export class CliCommand extends Command {
     return this.option('--json', description, false);
   }
 
-  /** Prints `documents` with `--json`, else `text`. With `mustArrive`, a failed write rejects. */
+  /** Prints `documents` with `--json`, else `text`. With `mustArrive`, output errors reject. */
   show(documents: readonly unknown[], text: () => Lines, mustArrive = false): Promise<void> {
     const { json } = this.opts<{ json: boolean }>();
     return new AdminSession(this.context, [], json).show(documents, text, mustArrive);
@@ -70,7 +70,7 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** Lets this command name several regions, for `AdminSession.regions`. */
+  /** Adds connection options, such as `--endpoint`, that take one value per region. */
   forAllRegions(): this {
     this.#isForAllRegions = true;
     this.#remoteOptions = Object.keys(REMOTE_OPTIONS);
@@ -121,7 +121,7 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** The target endpoint, or undefined for a data directory. Flags override the environment. */
+  /** The endpoint from the flags, else the environment. Undefined if the target is a local path. */
   remote(): RemoteLocation | undefined {
     const { env } = this.context;
     const valueOf = (name: string): string | undefined => {

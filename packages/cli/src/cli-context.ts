@@ -11,7 +11,7 @@ export interface CliContext extends Host {
   readonly write: (text: string) => Promise<void>;
   /** Prints a line to standard error. */
   readonly warn: (line: string) => void;
-  /** Writes unescaped text to standard error. Absent when standard error is not a terminal. */
+  /** Writes to standard error, passing ANSI codes through. Absent if that is not a terminal. */
   readonly terminal?: ((text: string) => void) | undefined;
   /** Sets the exit code of a command that ends without an error. Default: 0. */
   readonly setExitCode: (code: number) => void;

@@ -23,18 +23,18 @@ export const DEFAULT_DATA = '.azimuth';
 export interface ClusterLocation {
   /** The directory of a server or a development cluster. */
   readonly data?: string | undefined;
-  /** The region to use when `data` is a development cluster. */
+  /** Which region to connect to. Only for a local development cluster. */
   readonly region?: string | undefined;
   /** Path of a settings file, as an alternative to the directory in `data`. */
   readonly config?: string | undefined;
-  /** Where to read a server's settings, as an alternative to the directory in `data`. */
+  /** Locates the cluster through a server's settings, instead of through its data directory. */
   readonly server?: ConfigSources;
   /** A remote endpoint. Takes precedence over all other fields. */
   readonly remote?: RemoteLocation | undefined;
 }
 
 /**
- * Connects to a location's admin API.
+ * Connects to a cluster's admin API.
  * @throws StoreError NOT_FOUND, INVALID_ARGUMENT, UNAUTHENTICATED, UNAVAILABLE
  */
 export async function connect(
@@ -50,7 +50,7 @@ export async function connect(
   return new AdminClient({ ...endpoint, region: 'us-east-1' }, context, ca);
 }
 
-/** Reads the settings for connecting to a cluster from local files. @throws as `connect` */
+/** Reads the settings for connecting to a cluster from local files. @throws StoreError */
 export function settingsAt(location: ClusterLocation, context: CliContext): AdminSettings {
   return required(candidatesAt(location, context)[0], 'admin settings');
 }
@@ -66,7 +66,7 @@ function candidatesAt(location: ClusterLocation, context: CliContext): AdminSett
     try {
       return readAdminSettings(sources, context);
     } catch (error) {
-      // Skip a server that is still joining, and so has no certificates yet.
+      // Any server but the first may still be joining, and so lack certificates. Skip it then.
       if (at === 0 || !hasCode(error, 'UNAUTHENTICATED', 'NOT_FOUND')) throw error;
       return [];
     }

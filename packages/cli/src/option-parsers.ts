@@ -21,7 +21,7 @@ export const positive = numberWhere(
   'write a positive integer',
 );
 
-/** The option of a command that waits for background work. */
+/** The `--time-limit` option, shared by the commands that wait for background work. */
 export const TIME_LIMIT = [
   '--time-limit <seconds>',
   'give up waiting after this time',

@@ -7,7 +7,7 @@ import type { AdminSession } from './admin-session';
 /** The bucket that a two-region development cluster replicates in both directions. */
 export const PAIRED_BUCKET = 'mirrored';
 
-/** Retry limit for a replication rule, which gateways reject until they learn of its target. */
+/** Attempts to set a replication rule. Gateways reject it until they learn of its new target. */
 const RULE_ATTEMPTS_MAX = 20;
 const RULE_PAUSE_MS = 500;
 
@@ -47,7 +47,7 @@ function inRegion<T>(
   return use(store).finally(() => store.close());
 }
 
-/** Sets up the paired bucket's replication from region `from` to region `to`. */
+/** Sets up replication of the development bucket `PAIRED_BUCKET` from one region to the other. */
 async function connect(
   from: PairedRegion,
   to: PairedRegion,

@@ -22,9 +22,9 @@ export interface CommandOptions extends Pick<CliContext, 'env' | 'terminal'> {
 }
 
 /**
- * Runs a command line, without the name of the program, and resolves to its exit code. Admin and
- * recovery commands use nothing but `options`, unless they look up an AWS profile. A command that
- * runs a service takes over the Node.js process and never resolves.
+ * Runs a command line, without the program name, and resolves to its exit code. Admin and recovery
+ * commands do all I/O through `options`, except for reading an AWS profile. A command that runs a
+ * service takes over the Node.js process and never resolves.
  */
 export async function runCommand(
   args: readonly string[],

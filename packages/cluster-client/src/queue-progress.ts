@@ -14,7 +14,7 @@ export class QueueProgress {
     this.#completedMs = nowMs;
   }
 
-  /** Returns a request's deadline, extended if the queue has recently completed other requests. */
+  /** Extends a request's deadline if its disk or Raft group is still completing other requests. */
   extend(deadlineMs: number): number {
     const extendedMs = Math.min(this.#completedMs + RECENT_MS, deadlineMs + OVERDUE_MS_MAX);
     return Math.max(deadlineMs, extendedMs);

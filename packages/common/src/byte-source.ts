@@ -1,11 +1,11 @@
 /**
  * Receives bytes from a source, with back-pressure: the sink returns a promise when the source must
- * wait. This is cheaper than async iteration, which needs a promise for each chunk. A sink must not
- * keep a reference to a chunk after it has returned or its promise has resolved.
+ * wait. A sink must not keep a reference to a chunk after it has returned or its promise has
+ * resolved, except as follows.
  *
- * With `hasMore`, the source has the next chunk ready, and leaves this one unchanged until that is
- * taken too. So a socket can send both in one call. An explicit `false` asks a sink that batches to
- * flush. A sink may ignore both.
+ * `hasMore` is a hint that a sink may ignore. If true, the next chunk is ready, and this chunk
+ * stays valid until the sink has consumed both, so a socket can send them in one call. An explicit
+ * `false` asks a sink that batches to flush.
  */
 export type ByteSink = (chunk: Uint8Array, hasMore?: boolean) => Promise<void> | undefined;
 

@@ -6,7 +6,7 @@ import { offAbort, onAbort } from './on-abort';
  * its callback must not rely on the clock showing that the deadline has passed.
  */
 export interface Clock {
-  /** The clock that this one wraps, if any. Both run on one thread, and share its scheduler. */
+  /** The clock that this one wraps, if any. Both share one `ThreadScheduler`. */
   readonly inner?: Clock;
   /** Milliseconds since the Unix epoch; may jump. */
   wallMs(): number;
@@ -66,7 +66,7 @@ export function scheduleTimeout(
 
 /** Periodic work runs on multiples of this time, so that one wake-up of the process serves all. */
 export const BEAT_MS = 1_000;
-/** A timer that fires up to this early counts as on time, or it would fire again right away. */
+/** A beat that is this close is skipped, so a timer that fired early does not run twice for it. */
 const BEAT_SLACK_MS = 5;
 
 /**

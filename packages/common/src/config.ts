@@ -49,7 +49,7 @@ export interface LoadedSources extends ConfigSources {
   readonly fileValues: Readonly<Record<string, unknown>>;
 }
 
-/** Adds `fileValues` from the settings file, if absent. @throws StoreError INVALID_ARGUMENT */
+/** Parses the settings file, unless `fileValues` is given. @throws StoreError INVALID_ARGUMENT */
 export function loadSources(sources: Partial<LoadedSources>, files: FileSystem): LoadedSources {
   const { file, fileValues = file === undefined ? {} : readSettings(files, file) } = sources;
   return { ...sources, fileValues: { ...fileValues } };
@@ -123,7 +123,7 @@ function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): u
   for (const value of [json, list]) {
     if (value !== undefined && parseSetting(field, value, files).success) return value;
   }
-  // For a number, pass the parsed value, so that the error is about its range and not its type.
+  // The value is invalid. Return a number parsed, so that validation blames its range, not type.
   return typeof json === 'number' ? json : text;
 }
 

@@ -5,9 +5,9 @@ interface Link<Item> {
 }
 
 /**
- * A doubly linked list, oldest item first. Use it where each request would enter and leave a
- * long-lived `Set`. V8 chains the outgrown tables of a `Set`, with their entries, until a full
- * collection. So most requests would survive into the old generation (docs/decisions/0034).
+ * A doubly linked list, oldest item first. Use it instead of a long-lived `Set` of short-lived
+ * items, such as requests in flight. V8 keeps a `Set`'s old hash tables, with their entries, until
+ * a full GC, so most removed items would reach the old generation (docs/decisions/0034).
  */
 export class LinkedList<Item extends object> {
   readonly #head = { item: null } as Link<Item>;

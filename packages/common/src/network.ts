@@ -20,8 +20,9 @@ export interface Network {
   /** Opens a TCP connection. With a `reader`, the socket emits no `data` events. */
   connect(address: HostPort, reader?: InPlaceReader): Socket;
   /**
-   * Starts reading an accepted socket into `reader`. If it returns another socket, that one owns
-   * the connection, and the server counts `accepted` as open until the caller destroys it.
+   * Reads an accepted socket straight into the buffers of `reader`. It may return a replacement
+   * socket to use from then on. The caller must still destroy `accepted` in the end, or the server
+   * keeps counting it as an open connection.
    */
   readInPlace(accepted: Socket, reader: InPlaceReader): Socket;
   /** Creates a pool of keep-alive connections for the protocol of `url`. */
@@ -39,8 +40,8 @@ export interface NetworkContext {
 
 /**
  * Binds a server until its `close`, and resolves with the port; port 0 picks a free one. Rejects
- * with the socket error, such as `EADDRINUSE`. In a worker and in the simulator, the server only
- * receives `connection` events, so its `close` does not wait for open connections.
+ * with the socket error, such as `EADDRINUSE`. In a worker process and in the simulator, the server
+ * is handed connections accepted elsewhere, so its `close` does not wait for them to end.
  */
 export type Listen = (server: Server, address: HostPort) => Promise<number>;
 

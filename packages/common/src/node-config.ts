@@ -52,9 +52,9 @@ export const NODE_CONFIG_SHAPE = {
   /** The lowest level that is logged: `debug`, `info`, `warn`, `error` or `silent`. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error', 'silent']).default('info'),
   /**
-   * Protection of shard traffic: `crc` authenticates requests with an HMAC, `secure` adds mutual
-   * TLS, and `insecure-plain` is unprotected. All roles of all servers need the same value, so it is
-   * not allowed in a role's section.
+   * Protection of shard traffic: `crc` signs requests with an HMAC and checks bodies by CRC-32,
+   * `secure` adds mutual TLS, and `insecure-plain` is unprotected. All roles of all servers need
+   * the same value, so it is not allowed in a role's section.
    */
   bulkMode: unsafe(bulkModeSchema.default('crc'), (mode) => mode === 'insecure-plain'),
   /**
@@ -67,7 +67,7 @@ export const NODE_CONFIG_SHAPE = {
       .transform((text) => Buffer.concat(text.split(',').map((key) => Buffer.from(key, 'base64'))))
       .optional(),
   ),
-  /** Maps the `HOST:PORT` of another node to the one under which this node reaches it. */
+  /** Maps another node's advertised `HOST:PORT` to the address to connect to, as behind NAT. */
   addressMap: z
     .record(
       addressText,

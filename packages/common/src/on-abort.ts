@@ -71,7 +71,7 @@ export function offAbort(signal: Signal | undefined, listener: () => void): void
   if (signal === undefined || waiting === undefined) return;
   waiting.listeners.delete(listener);
   if (waiting.listeners.size > 0) return;
-  // Node keeps some signals in memory for as long as they have a listener.
+  // Node never garbage-collects a signal from `AbortSignal.any` while it has a listener.
   signal.removeEventListener('abort', waiting.notify);
   signal[WAITING] = undefined;
 }

@@ -11,7 +11,7 @@ interface SettingTraits {
 
 const registry = z.registry<SettingTraits>();
 
-/** Returns a setting's flags, such as `isRedacted`. Wrapping it in `.optional()` hides them. */
+/** Returns the flags set on exactly this schema, not those inside a wrapper like `.optional()`. */
 export function traitsOf(field: Field): SettingTraits {
   return registry.get(field) ?? {};
 }

@@ -53,7 +53,7 @@ export const STORE_ERROR_CODES = {
   PART_TOO_SMALL: false,
   /** `detail.condition` is the S3 header that failed. */
   PRECONDITION_FAILED: false,
-  /** An If-Match write found no current object. */
+  /** The object or version does not exist, as for an If-Match write to an absent key. */
   KEY_NOT_FOUND: false,
   /** The key was written or deleted after the upload of a conditional write began. */
   KEY_CHANGED: false,
@@ -74,7 +74,7 @@ export const STORE_ERROR_CODES = {
   INTERNAL: false,
 } as const satisfies Record<string, boolean>;
 
-/** The `reason` by which `isNoQuorum` recognizes errors, also those of other builds. */
+/** Do not reword: `isNoQuorum` matches this text in errors from nodes of other releases. */
 const NO_QUORUM = 'no quorum of the metadata nodes answers';
 
 export type StoreErrorCode = keyof typeof STORE_ERROR_CODES;
@@ -133,7 +133,7 @@ export function isStoreErrorCode(code: string): code is StoreErrorCode {
   return Object.hasOwn(STORE_ERROR_CODES, code);
 }
 
-/** Rebuilds the error in another process's response. An unknown code becomes INTERNAL. */
+/** Converts another process's error response to a StoreError. An unknown code becomes INTERNAL. */
 export function refusalError(response: {
   readonly code: string;
   readonly detail: ErrorDetail;

@@ -30,7 +30,6 @@ export class WatchLog {
     if (this.#changes.length > 2 * CHANGES_MAX) {
       const dropped = this.#changes[this.#changes.length - CHANGES_MAX - 1] as Change;
       this.#changes = this.#changes.slice(-CHANGES_MAX);
-      // Some changes at `dropped.index` may remain, but only later indexes are sure to be complete.
       this.#completeAfter = dropped.index;
     }
   }

@@ -174,7 +174,7 @@ class XmlReader {
     if (!isFirst && /^xml(?:[ \t\n]|$)/i.test(instruction)) throw new XmlSyntaxError();
   }
 
-  /** Moves behind the next `end` and returns the text before it. */
+  /** Returns the text from offset `start` to the delimiter `end`, and moves past the delimiter. */
   #skipTo(end: string, start: number): string {
     const found = this.#text.indexOf(end, start);
     if (found < 0) throw new XmlSyntaxError();

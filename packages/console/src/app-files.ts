@@ -60,7 +60,7 @@ function servePage(response: ServerResponse): void {
   const policy = [
     "default-src 'none'",
     "script-src 'self'",
-    // The UI components inject style elements, which need the nonce.
+    // Our UI components inject `<style>` elements, so allow those that carry this page's CSP nonce.
     `style-src 'self' 'nonce-${nonce}'`,
     "img-src 'self' blob:",
     'media-src blob:',

@@ -6,7 +6,7 @@ type Ports = Readonly<
 
 /**
  * Derives the console URL from an S3 request's Host header, and vice versa. Unless the URLs are
- * configured, it assumes that a container's port mapping shifts all ports by the same offset.
+ * configured, it assumes that the two public ports are as far apart as the two listening ports.
  */
 export class PublicUrls {
   readonly #config: Pick<ConsoleConfig, 'consoleUrl' | 'publicUrl'>;

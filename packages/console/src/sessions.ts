@@ -19,7 +19,7 @@ import { S3Error } from '@azimuth/s3-protocol';
 
 import type { ConsoleConfig } from './console-config';
 
-/** Path prefix of the console API and scope of its cookies. It is not a valid bucket name. */
+/** Path prefix of the console API and its cookies. The `_` avoids clashes with bucket names. */
 export const API_PATH = '/_console/';
 const BROWSER_HEADER = 'x-azimuth-browser';
 const BROWSER_ID = /^[0-9a-f]{32}$/;
@@ -74,7 +74,7 @@ export class Sessions {
     this.#limiter = new ChangeLimiter(parts);
   }
 
-  /** Returns a credential, or null if it is unknown. @throws StoreError if that is uncertain */
+  /** Returns a credential; null if unknown or invalid. @throws StoreError if the lookup fails */
   lookUp({ accessKeyId, sessionToken }: CredentialName): Credential | null {
     try {
       return this.#parts.credentials.lookup(accessKeyId, sessionToken);
@@ -96,7 +96,7 @@ export class Sessions {
     return { session: { ...name, browser, secretHash, issuedMs, expiresMs }, credential };
   }
 
-  /** Returns the request's session and credential, or null if invalid (invariants C1, C2). */
+  /** Returns the request's session and credential; null if absent, expired or revoked. */
   of(request: IncomingMessage, browser = browserOf(request)): SignedIn | null {
     const session = this.open<Session>('session', request).find((each) => each.browser === browser);
     const credential = session && this.lookUp(session);
@@ -177,7 +177,7 @@ interface Expiring {
   readonly expiresMs: number;
 }
 
-/** Returns the browser id, an anti-CSRF token in a header that other origins cannot send (C2). */
+/** Returns the anti-CSRF token that the console's page sends in a header; null if invalid (C2). */
 export function browserOf({ headers }: IncomingMessage): string | null {
   const id = headers[BROWSER_HEADER];
   return typeof id === 'string' && BROWSER_ID.test(id) ? id : null;
@@ -187,7 +187,7 @@ function isWithin(timeMs: number, { fromMs, toMs }: Ended): boolean {
   return timeMs >= fromMs && timeMs <= toMs;
 }
 
-/** Adds a sign-out record. If the user has too many, one spanning both replaces the oldest two. */
+/** Adds a sign-out record. If the user then has too many, merges their oldest two. */
 export function withEnded(before: readonly Ended[], added: Ended): readonly Ended[] {
   const all = [...before, added];
   const own = all

@@ -48,7 +48,7 @@ export class SignInLimit {
       this.#sinceMs = this.#clock.monotonicMs();
       this.#failures.fill(0);
     }
-    // Per-key and per-address counters use separate halves of the array, so they never collide.
+    // Hash (address, access key) pairs and plain addresses into separate halves of the counters.
     const half = COUNTERS / 2;
     const counterOf = (name: string): number =>
       createHmac('sha256', this.#salt).update(name).digest().readUInt16BE() % half;

@@ -15,9 +15,9 @@ const safetyMargin = (defaultMs: number) =>
 export const curatorConfigSchema = z.object({
   ...NODE_CONFIG_SHAPE,
   ...KEY_SERVER_SHAPE,
-  /** Pause after each piece of work, as a multiple of the work's duration. */
+  /** Throttles background jobs: after each step, they pause for this multiple of its duration. */
   tranquility: z.coerce.number().min(0).max(100).default(0.25),
-  /** `tranquility` for backups. At 4, a backup works for a fifth of the time. */
+  /** Throttles backups: after each step, they pause for this multiple of its duration. */
   backupTranquility: z.coerce.number().min(0).max(100).default(4),
   /** Memory for stripes that are rebuilt or copied at the same time. */
   arenaBytes: z.coerce
@@ -33,7 +33,7 @@ export const curatorConfigSchema = z.object({
     .default(1024 * 1024 * 1024),
   /** Limit for the rebuilds and shard verifications that this curator starts. */
   repairOperationsPerSecond: z.coerce.number().int().min(1).default(2_000),
-  /** Bytes of newest inline bodies kept per index group. Older ones move to the storage disks. */
+  /** Bytes of small objects kept in each index group's metadata. Older ones move to disks. */
   inlineBytesKept: z.coerce
     .number()
     .int()
@@ -41,14 +41,14 @@ export const curatorConfigSchema = z.object({
     .default(1024 ** 3),
   /** Delay before a deleted object's shards are removed, so that reads in progress can finish. */
   garbageGraceMs: safetyMargin(10 * 60_000),
-  /** An unreferenced blob younger than this may still be committed. */
+  /** Minimum age at which an unreferenced blob is deleted. A younger one may still be committed. */
   orphanAgeMinMs: safetyMargin(ORPHAN_AGE_MIN_MS),
   /**
    * Wait between closing a placement group to writes and removing it. It must exceed the longest
    * time from a blob's creation to its commit, or a late commit could reference a removed group.
    */
   sealedAgeMinMs: safetyMargin(BLOB_COMMIT_AGE_MAX_MS + HOUR_MS),
-  /** If a bucket deletion takes longer than this, its gateway has abandoned it. */
+  /** After this long, the curator takes over a bucket deletion that a gateway left unfinished. */
   bucketDeletionAgeMinMs: safetyMargin(60_000),
   /** Disk removal waits for unreferenced blobs younger than this: they may still be committed. */
   leavingAgeMinMs: safetyMargin(60_000),

@@ -62,7 +62,7 @@ export interface CuratorContext {
    * schedules, because this machine's clock may be wrong.
    */
   leaderNowMs(): number;
-  /** A lower bound on the true time. Every decision to destroy data uses it. */
+  /** A lower bound on the true time. Deletions use it, so a fast clock destroys nothing early. */
   trustedNowMs(): number;
   /** Cluster uptime, unaffected by wall clock steps. Backup retention is measured in it. */
   elapsedMs(): number;
@@ -85,7 +85,7 @@ export function forEachIndexGroup(
   });
 }
 
-/** True when this curator is responsible for moving the placement group's blobs and shard slots. */
+/** True if this curator process is the one assigned to move the placement group's data. */
 export function ownsGroup({ share }: CuratorContext, { pgId }: { readonly pgId: number }): boolean {
   return share.owns(String(pgId));
 }

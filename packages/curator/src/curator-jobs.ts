@@ -56,7 +56,7 @@ const SCAN_CONCURRENCY = 4;
 const SCAN_TRANQUILITY = 5;
 const BACKFILL_BUDGET = { slots: BACKFILL_CONCURRENCY, tranquility: 0 };
 const REWIND_BUDGET = { slots: 8, tranquility: 0 };
-/** The bucket scans that run on request and move no object data themselves, by purpose. */
+/** The on-demand bucket scans that only touch metadata, keyed by the request's `purpose` field. */
 export const REQUESTED_SCANS = {
   usage: USAGE_SCAN,
   'replication-pending': COPY_SCAN,
@@ -157,8 +157,9 @@ function contextOf(shared: Omit<CuratorContext, 'signal'>, signal: AbortSignal):
 
 function listenersSweep(parts: Parameters<typeof abandonedConsumersJob>[0]): Job {
   const run = abandonedConsumersJob(parts, ({ name }) => isListenerConsumer(name));
-  // Do not retry early. Clients that stream bucket events replace their subscription regularly, so
-  // the job removes any that two consecutive runs see. Two quick runs could remove a live one.
+  // This job removes abandoned event subscriptions. Live clients replace theirs regularly, so one
+  // that two consecutive runs see counts as abandoned. An early retry could therefore remove a live
+  // one, so `retryMs` equals the interval.
   return { name: 'listeners', intervalMs: 30_000, retryMs: 30_000, run };
 }
 
@@ -175,7 +176,8 @@ async function countPausedRepairs(context: CuratorContext, retries: RetrySchedul
 
 async function maintainKeys(context: CuratorContext): Promise<void> {
   const { keys, view } = context;
-  // Any bucket may use a KMS key, so a deleted key is kept as long as any bucket allows undelete.
+  // Find the longest time for which any bucket keeps deleted objects recoverable. A deleted KMS key
+  // must be kept that long, because those objects may be encrypted with it.
   const windowMs = [{}, ...view.buckets()].reduce<number>(
     (most, bucket) => Math.max(most, windowMsOf(bucket, view)),
     0,

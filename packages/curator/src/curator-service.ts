@@ -32,8 +32,8 @@ type CuratorParts = Pick<CuratorContext, Clients> &
 type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipTerm['clocks']>;
 
 /**
- * Shard buffers budgeted per rebuild or blob copy: 12 for the source and 12 for the destination.
- * With a wider erasure profile, the operation may run out of buffer memory and is then retried.
+ * Buffers budgeted per rebuild or blob copy: one per shard, to read 12 shards and write 12. With k
+ * + m above 12, the operation may run out of buffer memory and is then retried.
  */
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;
@@ -42,8 +42,8 @@ const TRANSITION_MEMORY_BYTES = 256 * 1024 * 1024;
 const QUIESCED_INTERVAL_MS = 6_000;
 
 /**
- * Starts a curator. It serves the admin port, and runs the jobs while it holds the curator lease,
- * or when the lease holder asks for help. The caller closes `parts` after `close`.
+ * Starts a curator, the node that runs background jobs such as repair. One curator leads, and may
+ * share work with the others. The caller closes the dependencies in `parts` after the service.
  */
 export async function startCurator(
   config: CuratorConfig,
@@ -54,8 +54,8 @@ export async function startCurator(
   const metrics = createCuratorMetrics(registry);
   const keys = new ObjectKeys(config, parts);
   const { rootKey } = keys.kms.keyring;
-  // A curator may help the leader only if it has the root encryption key, which lifecycle
-  // transitions need. Any curator may lead, so that a missing key never stops repair.
+  // A curator takes over part of the leader's jobs only if it has the root encryption key, which
+  // lifecycle transitions need. Any curator may lead, so that a missing key never stops repair.
   const ownership = new JobOwnership({
     ...parts,
     name: 'curator',
@@ -121,7 +121,8 @@ function runJobs(
   stop: AbortSignal,
 ): Promise<void> {
   const { metrics, clock, logger } = ofLeader;
-  // A non-leader sees only part of the repairs and garbage, so it tracks them separately.
+  // The context for when this curator is not the leader. It then sees only part of the repairs and
+  // garbage, which must not mix with the cluster-wide state in `ofLeader`.
   const ofMember = {
     ...ofLeader,
     progress: new RepairProgress(),

@@ -18,8 +18,9 @@ export function indexGroupOfBlob(context: CuratorContext, blobId: string): strin
 }
 
 /**
- * Reads an index group's work queue in non-empty pages, oldest first. The leading curator gets
- * every entry. Others may also get entries that are not theirs, so filter with `isOurs`.
+ * Reads an index group's work queue in non-empty pages, oldest first. The entries are divided among
+ * the curator processes. Their elected leader reads all entries. Any other curator skips only some
+ * of those that are not assigned to it, and must filter out the rest with `isOurs`.
  */
 export async function* outboxPages(
   { metadata, share, signal }: CuratorContext,
@@ -36,12 +37,12 @@ export async function* outboxPages(
   } while (query.afterId !== null);
 }
 
-/** True when this curator must do the work of the entry. */
+/** True if the work queue entry falls in a partition that is assigned to this curator. */
 export function isOurs({ share }: CuratorContext, { id }: OutboxEntry): boolean {
   return share.owns(partitionOf(runOf(id)));
 }
 
-/** Advances a queue cursor past the ids that other curators handle. Null if they handle all. */
+/** Advances a queue cursor past entries assigned to other curators. Null if none can be ours. */
 function skipOthers(share: CuratorContext['share'], lastId: string): string | null {
   const first = runOf(lastId);
   for (let run = first; run < first + PARTITIONS; run += 1) {
@@ -70,7 +71,7 @@ export async function acknowledge(
   await metadata.index(indexGroup, 'AcknowledgeOutbox', { ids }, { signal });
 }
 
-/** Looks up the metadata reference to each item's blob, by blob id. */
+/** Maps each item's blob id to the index record that references it, or to null if none does. */
 export function resolveBlobs(
   { metadata, view, signal }: CuratorContext,
   items: readonly { readonly blob: { readonly blobId: string } }[],

@@ -23,13 +23,13 @@ export interface RebuildOutcome {
   readonly failedSources: readonly { readonly shardIndex: number; readonly code: string }[];
 }
 
-/** Selects up to about `limit` shards of one shard slot, created in [fromMs, untilMs). */
+/** Selects up to about `limit` shards by disk, placement group, shard index and creation time. */
 export type DigestQuery = Readonly<DigestShardsRequest>;
 
 export interface ShardDigest {
   /** Hash of the blob ids. Equal on two disks exactly when they have shards of the same blobs. */
   readonly digest: string;
-  /** `digest` covers only blobs created before this time. */
+  /** The exclusive end of the range of blob creation times that was hashed. */
   readonly untilMs: number;
 }
 

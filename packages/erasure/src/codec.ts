@@ -24,7 +24,7 @@ const ARENA_OFFSET = WASM_PAGE_BYTES;
  * All methods are synchronous.
  */
 export class Codec {
-  /** The whole memory. It never grows or moves: a Buffer over it stays valid. */
+  /** The memory that holds all blocks. It never grows or moves, so views of it stay valid. */
   readonly memory: Uint8Array;
   readonly arena: Arena;
   readonly #kernel: Kernel;
@@ -118,7 +118,7 @@ export class Codec {
     for (const offset of blocks) if (offset !== null) this.#checkRange(offset, blockBytes);
   }
 
-  /** Checks a range, because the kernel does not: a wrong offset would overwrite another stripe. */
+  /** Checks a block's bounds. The WASM code does not, and would overwrite other data. */
   #checkRange(offset: number, blockBytes: number): void {
     if (!(offset >= ARENA_OFFSET) || offset + blockBytes > this.memory.length) {
       throw new RangeError(`block at ${offset} is outside the arena`);
@@ -127,8 +127,8 @@ export class Codec {
 }
 
 /**
- * Creates a codec with `arenaBytes` (rounded up to 64 KiB) for blocks. By default it uses the SIMD
- * kernel where the processor supports it.
+ * Creates an erasure codec with `arenaBytes` of memory (rounded up to 64 KiB) for data and parity
+ * blocks. By default it uses SIMD instructions where the processor supports them.
  */
 export function createCodec(options: {
   readonly arenaBytes: number;

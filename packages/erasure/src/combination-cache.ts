@@ -18,7 +18,7 @@ export class CombinationCache {
   readonly #matrices = new Map<string, Matrix>();
   readonly #combinations = new Map<string, Combination>();
 
-  /** Returns GF(256) tables that compute `targets` from k `sources`. Both must strictly ascend. */
+  /** Returns GF(256) tables to compute shards `targets` from `sources` (ascending indexes). */
   get(
     profile: ErasureProfile,
     sources: readonly number[],

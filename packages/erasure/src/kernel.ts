@@ -7,12 +7,12 @@ export interface ShardBlock {
 }
 
 /**
- * An implementation of the erasure coding arithmetic. All implementations give the same bytes, and
- * leave argument checks to `Codec`. Callers must not use the first 64 KiB of `memory`.
+ * An implementation of the erasure coding arithmetic. All give the same bytes, and leave argument
+ * checks to `Codec`. The first 64 KiB of `memory` are reserved for the implementation.
  */
 export interface Kernel {
   readonly memory: Uint8Array;
-  /** Computes the target shards from k others. Both lists ascend by shard index. */
+  /** Computes `targets` from any `profile.k` other shards. Both lists ascend by shard index. */
   computeShards(
     profile: ErasureProfile,
     sources: readonly ShardBlock[],

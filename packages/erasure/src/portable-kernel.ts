@@ -78,8 +78,8 @@ function check(status: number): void {
 }
 
 function loadLibrary(): NonNullable<typeof loaded> {
-  // The package's main module takes pointers, but does not export the memory that they refer to.
-  // eslint-disable-next-line @typescript-eslint/no-require-imports -- loaded synchronously, on demand
+  // Load the raw WebAssembly module, because the package's main module hides its memory.
+  // eslint-disable-next-line @typescript-eslint/no-require-imports -- lazy, synchronous load
   const library = require('reed-solomon-erasure/reed_solomon_erasure_bg.js') as Library;
   // The library exports no allocator, so put our buffers in new pages, which it will not allocate.
   const presenceOffset = library.memory.grow(1 + SHARDS_MAX) * WASM_PAGE_BYTES;

@@ -6,10 +6,10 @@ import type { ErasureProfile } from './encoding-matrix';
 const CHUNK_BYTES = 65_536;
 
 /**
- * Computes the parity of `data` (k arrays of equal length) in new arrays. This copies the data, for
- * callers whose data is not in the codec's memory.
+ * Computes the parity of `data` (k arrays of equal length) in new arrays. `data` need not be in the
+ * codec's own memory: it is copied there in chunks.
  *
- * @throws RangeError for unequal lengths, or when the arena has less than (k + m) · 64 KiB left.
+ * @throws RangeError for unequal lengths, or if under (k + m) · 64 KiB of that memory is free.
  */
 export function encodeShards(
   codec: Codec,

@@ -6,7 +6,6 @@ import { KERNEL_WASM_BASE64 } from './gen/kernel-wasm';
 import type { Kernel, ShardBlock } from './kernel';
 import { instantiateWasm, WASM_PAGE_BYTES } from './wasm';
 
-/** Offset of the coefficient tables in WebAssembly memory. Source and target addresses follow. */
 const TABLES_OFFSET = 1024;
 /** Size of the largest set of coefficient tables: k · m is greatest for 16+16. */
 const TABLES_BYTES = (SHARDS_MAX / 2) ** 2 * NIBBLE_TABLE_BYTES;

@@ -43,7 +43,7 @@ export class ClusterUnderTest implements TestedCluster {
   /** Times of the injected faults, oldest first. */
   readonly #faultsMs: number[] = [];
 
-  /** Records the live nodes as the set to restore after faults, so all must be running. */
+  /** Every node must be running: only those running now will be restarted after a fault. */
   constructor(options: ClusterUnderTestOptions) {
     this.#options = options;
     this.#all = liveNodes(this.region());
@@ -110,7 +110,7 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#setFaults(NO_FAULTS, names);
   }
 
-  /** Nodes with disk errors since the last `healFaults`. The cluster fences such disks permanently. */
+  /** The nodes into which disk errors were injected since the last `healFaults`. */
   nodesWithFailingDisks(): readonly string[] {
     return this.#failing;
   }

@@ -40,8 +40,8 @@ export const FULL_DISKS_IN_OUTAGE = drillScenario({
     for (const key of drill.keys.slice(1)) await drill.remove(key);
     await drill.until('free space', () => drill.put('after', 2 * FILLER_BYTES), GARBAGE_TIMEOUT_MS);
     await cluster.startStopped();
-    // Up to three blobs of k + m shards may remain: the objects `filler-0` and `after`, and the
-    // reduced-redundancy blob that `after` was first written to during the zone outage.
+    // Three blobs of up to k + m shards may remain: one for each of the two undeleted objects, and
+    // the reduced-redundancy blob in which the second was first stored during the zone outage.
     const { k, m } = required(await inspector.map(REQUEST_TIMEOUT_MS), 'map').settings
       .erasureProfile;
     const isClean = async () => (await countShards()) <= shardsBefore + 3 * (k + m);
@@ -116,7 +116,7 @@ function drillScenario({ name, story, play }: DrillPlan): Scenario {
   return { ...about, needs: [], isOptIn: true, inject: nothing, heal: nothing, run };
 }
 
-/** The bucket of a drill, with the hash of each acknowledged object. */
+/** An S3 test client that remembers the hash of each acknowledged object, to verify it later. */
 class Drill {
   readonly violations: string[] = [];
   operations = 0;

@@ -11,10 +11,10 @@ const SHORT_STALL_MS = 1_600;
  * How long the cluster keeps a flapping zone out of service after each of its first four stalls.
  */
 const HOLD_DOWNS_MS = [1_000, 2_000, 4_000, 8_000];
-/** Time for a thawed zone to reconnect. */
+/** Time for a zone's nodes to reconnect after an injected stall ends. */
 const RECONNECT_MS = 2_500;
 
-/** One zone flaps while another is dead. Flap damping must not leave both out of service. */
+/** Checks that a flapping zone is not kept out of service while another zone is dead. */
 export const FLAPPING_ZONE: Scenario = {
   name: 'zone-flap',
   story:

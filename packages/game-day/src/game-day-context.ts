@@ -47,7 +47,7 @@ export interface ClusterInspector {
   split(order: { readonly to: number; readonly wait: boolean }): Promise<unknown>;
 }
 
-/** The region failover operations that a game day needs. The CLI implements them. */
+/** The region failover operations that fault scenarios use. The CLI implements them. */
 export interface RegionSwitch {
   /** A bucket that is in both regions. */
   readonly bucket: string;

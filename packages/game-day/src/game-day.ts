@@ -32,7 +32,7 @@ export function runGameDay(plan: GameDayPlan, context: GameDayContext): Promise<
   });
 }
 
-/** Runs a game day on any kind of cluster. `open` receives the seeded random generator. */
+/** Runs the fault scenarios that `open` returns against its cluster. True if all pass. */
 export async function runScenarios<Cluster extends TestedCluster>(
   plan: GameDayPlan,
   context: GameDayContext,
@@ -127,7 +127,7 @@ function renderResult(result: ScenarioResult): string[] {
   const { name, operations, witnessed, outageMs, protectedAfterMs } = result;
   const verdict = `${hasPassed(result) ? 'PASS' : 'FAIL'} ${name}: ${operations} operations checked`;
   const problems = problemsOf(result).map((problem) => `  ${problem}`);
-  // A scenario with a custom `run` measures no outage.
+  // This scenario recorded no timeline, so there are no outage durations to print.
   if (result.timeline.endAt === 0) return [verdict, ...problems];
   return [
     `${verdict}, ` +

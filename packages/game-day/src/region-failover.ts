@@ -42,7 +42,8 @@ async function runDrill(options: RunOptions): Promise<ScenarioResult> {
   try {
     const before = `${prefix}/before/`;
     await one.write(before, phaseSeconds);
-    // Drain before the kill, or the failover may report delivered, unacknowledged copies as lost.
+    // Let replication catch up before killing it. Otherwise the failover may report a version as
+    // lost that has arrived in the second region, but is not yet marked as replicated.
     while ((await regions.backlog(one.name, two.name)) > 0) await clock.sleep(PAUSE_MS);
     await cluster.node('kill', ...cluster.nodes('replication'));
     const load = one.write(`${before}lost-`, phaseSeconds);

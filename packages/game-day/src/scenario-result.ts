@@ -18,7 +18,7 @@ export interface ScenarioResult extends HistoryVerdict {
   readonly failures: { readonly read: number; readonly write: number };
   /** Number of failed requests, by response or error. */
   readonly failureReasons: Readonly<Record<string, number>>;
-  /** The longest time from a fault to a failed request, for reads and for writes. */
+  /** How long after a fault requests still failed, at worst, for reads and for writes. */
   readonly outageMs: Outage;
   /** The longest outages that the availability guarantee (P3) allows; null for no limit. */
   readonly outageMsMax: Outage | null;

@@ -22,7 +22,7 @@ export interface Scenario<Cluster = ClusterUnderTest> {
   readonly separates?: readonly string[];
   inject(cluster: Cluster): Promise<void>;
   heal(cluster: Cluster): Promise<void>;
-  /** Replaces the default sequence: workload, fault, healing and final checks (P1 to P4). */
+  /** Replaces the default sequence: start a workload, `inject`, `heal`, and check the results. */
   run?(options: RunOptions<Cluster>): Promise<ScenarioResult>;
 }
 

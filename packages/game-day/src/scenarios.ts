@@ -132,7 +132,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...CLOCK_SCENARIOS,
 ];
 
-/** Pairs of simultaneous faults. `keepsService`: allow only the downtime of `first` alone (P3). */
+/** Faults injected together. With `keepsService`, the downtime limit of `first` still applies. */
 export const PAIRS = [
   { first: 'leader-kill', second: 'gateway-kill', keepsService: true },
   { first: 'leader-kill', second: 'storage-kill', keepsService: true },
@@ -148,7 +148,7 @@ export const PAIRS = [
   { first: 'gateway-partition', second: 'storage-freeze', keepsService: true },
   { first: 'disk-full', second: 'gateway-kill', keepsService: true },
   { first: 'clock-step', second: 'gateway-kill', keepsService: true },
-  // A forward clock jump leaves future timestamps behind, which must not block a disk replacement.
+  // Timestamps written while the clock was ahead must not delay replacing the wiped disks.
   { first: 'clock-step', second: 'node-wipe', keepsService: true },
   { first: 'zone-partition', second: 'bit-rot', keepsService: false },
   { first: 'zone-partition-bridge', second: 'leader-kill', keepsService: false },
@@ -192,7 +192,8 @@ export function* rounds<Cluster>(
 export function pairOf(first: Scenario, second: Scenario, keepsService: boolean): Scenario {
   const separates = [first, second].flatMap((each) => each.separates ?? []);
   const needs = new Set([...first.needs, ...second.needs]);
-  // If both roles shared servers, a metadata fault plus a storage fault would stop two whole zones.
+  // A metadata fault plus a storage fault needs dedicated storage servers. If each server ran both
+  // kinds of node, the two faults would stop two whole zones.
   if (separates.includes('metadata') && separates.includes('storage')) needs.add('storageServers');
   return {
     name: `${first.name}+${second.name}`,

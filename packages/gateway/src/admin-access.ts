@@ -48,7 +48,7 @@ export function openAdminAccess(
     gameDayUrl: config.gameDayUrl,
     serverFaults: () => nodeHost.admin?.serverFaults() ?? [],
     isReservedPath: nodeHost.admin?.isReservedPath,
-    // Do not wait for a fresher cluster map: ours is stale only when no leader is reachable.
+    // Return null at once if the cached map is too old, which means that no leader is reachable.
     map: (ageMsMax) => Promise.resolve(view.ageMs() > ageMsMax ? null : view.map()),
     close: async () => {
       storage.close();

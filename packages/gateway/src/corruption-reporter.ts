@@ -4,7 +4,7 @@ import type { BlobRef } from '@azimuth/records';
 
 import type { GatewayParts } from './gateway-service';
 
-/** How long corruption reports are batched, so a failed disk costs one command, not thousands. */
+/** How long corruption reports are batched, so that a failed disk does not flood the Raft log. */
 const COLLECT_MS = 500;
 const BLOBS_MAX = 512;
 /** How long repeated reports of the same shard are suppressed. */

@@ -28,7 +28,7 @@ export function declaredBuckets(
       const bucket = newBucketOf({ name, owner }, DEFAULT_CONFIGURATIONS, random);
       await metadata.root('CreateBucket', bucket, { signal }).catch((error: unknown) => {
         if (!(error instanceof StoreError) || error.isRetryable) throw error;
-        // Log a permanent error without throwing, so the gateway still serves the other buckets.
+        // Log a permanent error and go on. It is no error if the bucket exists and is ours.
         if (!hasCode(error, 'BUCKET_EXISTS') || error.detail['owner'] !== owner)
           logger.error({ bucket: name, error }, 'cannot create a declared bucket');
       });

@@ -33,13 +33,13 @@ export const gatewayConfigSchema = z.object({
   ...CONSOLE_SHAPE,
   /** Directory with the admin API's TLS identity, for a node without a server data directory. */
   adminTlsDirectory: z.string().min(1).optional(),
-  /** Control URL of `azimuth dev`, through which operators can kill zones. */
+  /** URL of a development cluster's launcher, to which requests to kill a zone are forwarded. */
   gameDayUrl: unsafe(redacted(z.url().optional())),
   /** If false, objects are stored in plaintext unless the request or bucket requires encryption. */
   encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events are buffered. A crash loses the buffer. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
-  /** Port for S3 requests. Default: `port`; a free port with `azimuth gateway`. */
+  /** Port for S3 requests. Default: the server's `port`, or a free port under `azimuth gateway`. */
   httpPort: portSchema.default(0),
   /** The region that requests are signed for. */
   region: regionSchema.default('us-east-1'),

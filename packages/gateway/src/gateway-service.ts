@@ -72,8 +72,8 @@ type SharedOptions = PipelineOptions & Pick<GatewayParts, 'network' | 'listen'>;
 const LOCAL_DOMAIN = 'localhost';
 
 /**
- * Serves S3, IAM, STS and the admin API, the console, and the admin port. The caller owns `parts`
- * and must close them after `close`.
+ * Starts the gateway's servers: the S3, IAM, STS and admin APIs, the console, and metrics. The
+ * caller must close the dependencies in `parts` after it has closed the returned service.
  *
  * @throws StoreError INVALID_ARGUMENT for weak credentials or an invalid file named in `config`;
  *   the socket error of a port in use.
@@ -87,7 +87,7 @@ export function startGateway(
   return startService(async (onClose) => {
     const identity = openIdentity(config, parts);
     onClose(() => identity.close());
-    // Register the admin port's cleanup early, so that it closes only after requests have drained.
+    // Cleanups run in reverse order, so the admin port stays open until requests have drained.
     let admin: (Service & { readonly port: number }) | null = null;
     onClose(() => admin?.close());
     const own = operationContextOf(config, parts, identity);
@@ -279,7 +279,7 @@ function operationContextOf(
     destinations: destinationInspector(rootKey ?? null, { network, clock }),
     targets: new Targets({ metadata, view, network, clock, rootKey }),
     tails: new EventTails({ metadata, view, clock }),
-    // Placeholder: V8 copies this object faster if a field that requests override already exists.
+    // Each request copies this object and sets this field. V8 is faster if it already exists.
     onCopySource: undefined,
     bulkDeletes: bulkDeleteLimiter(),
     formUploads: formUploadLimiter(),

@@ -25,8 +25,9 @@ export function defaultConnectionsMax(descriptors: number): number {
 }
 
 /**
- * Limits in-flight S3 requests so that a busy client can still connect for admin calls. An account
- * may use 7/8 of the result, which must be below the 3/4 of `connectionsMax` that one IP may open.
+ * Caps in-flight S3 requests at 5/6 of `connectionsMax`, so that a busy client can still connect
+ * for admin calls. Other limits give one account 7/8 of the requests, and one IP address 3/4 of the
+ * connections. As 5/6 × 7/8 < 3/4, a client runs out of requests before connections.
  */
 export function s3RequestsMax(requestsInFlightMax: number, connectionsMax: number): number {
   return Math.min(requestsInFlightMax, Math.ceil((connectionsMax * 5) / 6));
@@ -40,7 +41,7 @@ export function transfersMax(descriptors: number): number {
   return Math.max(TRANSFERS_MIN, Math.floor(spare / DESCRIPTORS_OF_TRANSFER));
 }
 
-/** How many downloads run at a time. Each holds up to 384 KiB outside of `bodyMemoryBytes`. */
+/** The limit on concurrent downloads. Each uses up to 384 KiB on top of `bodyMemoryBytes`. */
 export function downloadsMax(bodyMemoryBytes: number): number {
   return Math.max(DOWNLOADS_MIN, Math.floor(bodyMemoryBytes / MIB));
 }

@@ -65,7 +65,7 @@ function openParts(config: GatewayConfig, runtime: NodeRuntime): GatewayParts {
     zone: config.zone,
     onShardDamaged: (blob, shardIndex) => reporter.report(blob, shardIndex),
   });
-  // Let in-flight blob discards finish before the storage clients close.
+  // Let deletions of uncommitted blobs finish before the storage clients close.
   onClose(() => dataPath.idle());
   registerGauges(registry, dataPath, { view: clients.view, leaders });
   const admin = openAdminAccess(config, { ...runtime, clock }, clients.view);

@@ -31,8 +31,8 @@ export interface KvDatabase extends KvReader {
   /** Reads a value synchronously. Blocks the thread on a cache miss. */
   getSync(key: Buffer): Buffer | undefined;
   /**
-   * Applies the operations atomically and in order, without a sync. After a failed write, recovery
-   * may lose later writes too, unless they were flushed.
+   * Applies the operations atomically and in order, without a sync. Once a write has failed, even
+   * later successful ones may be missing when the database is reopened, unless `flush` saved them.
    */
   write(operations: readonly KvOperation[]): Promise<void>;
   snapshot(): KvSnapshot;
@@ -48,7 +48,7 @@ export interface KvDatabase extends KvReader {
    * the new log file goes unreported. Any other failure makes all later writes fail.
    */
   flush(): Promise<void>;
-  /** Frees the space of dead records. Resolves even on failure, which makes later writes fail. */
+  /** Frees the space of dead records. On failure it still resolves, but later writes fail. */
   compact(): Promise<void>;
   /** Waits for pending writes, and closes snapshots and iterators. It does not sync. */
   close(): Promise<void>;

@@ -41,8 +41,8 @@ export function isTable(name: string): boolean {
 }
 
 /**
- * Lists the files of a LevelDB store from its opening to its closing. Tables never change. The
- * manifest and the logs only grow, and each opening begins new ones.
+ * Lists the files of an open LevelDB store. Use a new instance each time the store is opened, as
+ * that starts a new manifest and log. Those only grow, and tables never change.
  *
  * @see https://github.com/google/leveldb/blob/1.20/doc/impl.md
  */
@@ -61,7 +61,8 @@ export class LevelFiles {
     const fileOf = (name: string, sizeBytes: number): KvFile => {
       return { name, sizeBytes, path: join(this.#store, name) };
     };
-    // List the logs first: LevelDB deletes a log only after the manifest marks it obsolete.
+    // List the logs before reading the manifest. In the other order, LevelDB could flush and delete
+    // a log in between, and the checkpoint would have neither that log nor its new table.
     const logs = await levelLogs(this.#files, this.#store);
     const manifestName = await this.#readManifest();
     const { sizeBytes, tables, logNumber } = this.#manifest;
@@ -88,7 +89,7 @@ export class LevelFiles {
     });
   }
 
-  /** Reads the manifest anew, and compares it with what was read before. */
+  /** Rereads the manifest. Throws STATE_CORRUPT if less of it is valid than before. */
   async verifyManifest(): Promise<void> {
     const { sizeBytes } = this.#manifest;
     const again = new LevelFiles(this.#files, this.#store);
@@ -122,8 +123,9 @@ export class LevelFiles {
 }
 
 /**
- * Creates the directory `store` from the files of a checkpoint. It copies and verifies the manifest
- * and the logs, because they may have grown, and LevelDB skips corrupt parts of a log silently.
+ * Creates the LevelDB directory `store` from a checkpoint. Tables are hard-linked. The manifest and
+ * logs are copied, because they may have been appended to since the checkpoint. They are also
+ * verified, because LevelDB would silently skip corrupt parts of a log.
  *
  * @throws StoreError STATE_CORRUPT, DISK_FULL
  */

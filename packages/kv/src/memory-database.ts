@@ -89,7 +89,7 @@ export class MemoryDatabase implements KvDatabase {
     return this.completion();
   }
 
-  /** Resolves when the caller may see the result of an operation. */
+  /** Awaited before an operation returns. The simulator overrides it to defer the result. */
   protected completion(): Promise<void> {
     return Promise.resolve();
   }
@@ -130,7 +130,7 @@ function pageOf(content: OrderedMap, { gt, gte, lt, lte }: KvRange, limit: numbe
   return { entries, isLast: true };
 }
 
-/** A bound of a half-open range: the successor of `after`, or else `at`. */
+/** Returns the smallest key greater than `after`, or `at` if `after` is undefined. */
 function boundOf(after: Buffer | undefined, at: Buffer | undefined): string | undefined {
   return after === undefined ? at?.toString('latin1') : `${after.toString('latin1')}\0`;
 }

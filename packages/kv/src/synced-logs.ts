@@ -32,7 +32,7 @@ export class SyncedLogs {
   readonly #files: FileSystem;
   #synced: Prefixes = {};
 
-  /** Create a new instance each time the database is opened. */
+  /** Caches checksums of LevelDB's current logs, so create a new instance on each database open. */
   constructor(files: FileSystem, directory: string) {
     this.#directory = directory;
     this.#files = files;
@@ -55,8 +55,8 @@ export class SyncedLogs {
   }
 
   /**
-   * Call after LevelDB opens: searches its info log for skipped data. That catches what `verify`
-   * cannot: a log file that failed to open, and corruption in a log without saved checksums.
+   * Call after LevelDB opens: searches its `LOG` text file for reports of skipped WAL data. This
+   * detects a WAL file that failed to open, and corruption in one for which we saved no checksum.
    *
    * @throws StoreError STATE_CORRUPT
    */
@@ -68,7 +68,10 @@ export class SyncedLogs {
       throw corrupt('log');
   }
 
-  /** Makes earlier writes durable, unless a write or sync failed (G2). Calls must not overlap. */
+  /**
+   * Makes earlier writes durable. After any failed write or sync, success here no longer proves
+   * that, and only a memtable flush does (G2). Calls must not overlap.
+   */
   async sync(): Promise<void> {
     const synced: Record<string, Prefix> = {};
     for (const name of await levelLogs(this.#files, this.#directory)) {

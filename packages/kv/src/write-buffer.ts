@@ -2,7 +2,7 @@
 const TABLES_SHARE = 1 / 4;
 /** What a record takes in LevelDB's skip list, besides its key and its value. */
 const RECORD_OVERHEAD_BYTES = 32;
-/** LevelDB's flush threshold as a multiple of ours. It is higher, so that we flush first. */
+/** Sets LevelDB's own flush threshold above ours, so that `WriteBuffer` decides when to flush. */
 const BACKSTOP_FACTOR = 1.25;
 /** The write buffer grows by this fraction of its minimum size at a time. */
 const STEP_SHARE = 1 / 16;
@@ -29,9 +29,9 @@ interface BufferedTables {
 }
 
 /**
- * Decides when LevelDB flushes its memtable. Under random access, LevelDB's seek compaction
- * rewrites all tables after each flush. To bound write amplification, the memtable size therefore
- * grows with the store. See docs/decisions/0027-checkpoints-as-snapshots.md.
+ * Decides when LevelDB flushes its memtable. With random reads, each flush makes LevelDB compact
+ * the whole store. So the memtable grows with the store, which makes flushes rarer and bounds write
+ * amplification. See docs/decisions/0027-checkpoints-as-snapshots.md.
  */
 export class WriteBuffer {
   readonly #tables: BufferedTables;
@@ -51,7 +51,7 @@ export class WriteBuffer {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }
 
-  /** Counts a write. Resolves when a flush that it starts has ended, and never rejects. */
+  /** Adds a write's size to the memtable usage, and grows or flushes it if full. Never rejects. */
   async add(operations: readonly Operation[]): Promise<void> {
     for (const { key, value } of operations) {
       this.#usedBytes += RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0);

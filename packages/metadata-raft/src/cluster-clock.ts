@@ -16,7 +16,7 @@ interface ClusterClockOptions extends Omit<MajorityClockOptions, 'voters' | 'onT
   readonly logger: Logger;
 }
 
-/** A metadata node's time source. After a wall clock jump, it trusts the new time if it lasts. */
+/** A metadata node's time source. It trusts a wall clock jump only after `clockHoldMs`. */
 export class ClusterClock {
   readonly majority: MajorityClock;
   readonly #steady: SteadyClock;
@@ -32,7 +32,7 @@ export class ClusterClock {
     this.#steady = new SteadyClock({ clock: this.majority, rootTime, holdMs });
   }
 
-  /** Returns the time to put in a Raft entry; undefined until all replicas support that field. */
+  /** Returns the clock reading for a new Raft entry; undefined until all nodes are upgraded. */
   read(): ClockReading | undefined {
     return this.#isUpgraded ? this.#steady.read() : undefined;
   }

@@ -18,10 +18,9 @@ export interface GroupEndpointOptions<T extends CommandSet> {
   readonly group: RaftGroup;
   readonly machine: GroupStateMachine<T>;
   readonly clock: TimeSource;
-  /** If set, each proposed log entry also carries a reading of this clock. See `ClusterClock`. */
+  /** If set, proposed entries carry its reading, so that replicas can detect wall clock jumps. */
   readonly clusterClock?: { read(): ClockReading | undefined; accept(wallMs: number): void };
   readonly random: Random;
-  /** Called before a command is proposed. */
   readonly onCommand?: (name: string) => void;
 }
 
@@ -39,7 +38,7 @@ export class GroupEndpoint<T extends CommandSet> {
   readonly #hybridClock: HybridClock;
   readonly #finder: CommandFinder;
   readonly #onCommand: GroupEndpointOptions<T>['onCommand'];
-  /** Number of commands proposed here, and the total time until their responses. */
+  /** Number of commands proposed on this replica. `proposalMs` is the sum of their latencies. */
   proposals = 0;
   proposalMs = 0;
 
@@ -69,8 +68,8 @@ export class GroupEndpoint<T extends CommandSet> {
   }
 
   /**
-   * Returns the time that an entry would get if it were proposed now. Compare times in the state
-   * with this time, not with the wall clock.
+   * Returns the timestamp that a Raft entry would get if proposed now. Timestamps in the state
+   * machine come from this clock, so compare them with it and not with the wall clock.
    */
   nowMs(reading = this.#clusterClock?.read()): number {
     this.#hybridClock.observe(this.machine.nowMs);
@@ -100,7 +99,7 @@ export class GroupEndpoint<T extends CommandSet> {
         hint: 'delete objects or enlarge the volumes',
       });
     }
-    // An operator confirms a clock jump. Apply that first, so that this entry carries the new time.
+    // `AcceptClock` confirms a clock jump. Accept it now, so its own log entry gets the new time.
     if (command.name === 'AcceptClock')
       this.#clusterClock?.accept((command.args as { wallMs: number }).wallMs);
     const reading = this.#clusterClock?.read();
@@ -122,7 +121,7 @@ export class GroupEndpoint<T extends CommandSet> {
       version: COMMAND_VERSION,
       name,
       commandId: this.#random.bytes(16).toString('hex'),
-      // Not the local wall clock: if that lags, the command would be rejected as expired.
+      // Use the Raft group's clock. A lagging local clock would make the command look expired.
       issuedMs: this.nowMs(),
       args,
     });
@@ -141,8 +140,8 @@ export class GroupEndpoint<T extends CommandSet> {
   }
 
   /**
-   * Rejects a read while partly applied log entries are being undone. Call right before reading.
-   * @throws StoreError UNAVAILABLE
+   * Call right before reading: the state is invalid while a batch that failed to apply is undone.
+   * @throws StoreError UNAVAILABLE during that time
    */
   requireReadable(): void {
     if (!this.machine.isRollingBack) return;

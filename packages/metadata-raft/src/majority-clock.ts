@@ -6,7 +6,7 @@ import type { PeerList } from './membership/peer-list';
 
 const POLL_INTERVAL_MS = 2_000;
 const QUIESCED_POLL_INTERVAL_MS = 10_000;
-/** Polling interval until a majority has reported its time. No proposal is possible before. */
+/** Polling interval until a majority has reported its time, which log entry timestamps need. */
 const FIRST_POLL_INTERVAL_MS = 200;
 
 export interface MajorityClockOptions {
@@ -27,7 +27,7 @@ interface Offset {
   readonly maxMs: number;
 }
 
-/** The range of clock offsets that this node votes for: any, so only peers constrain its clock. */
+/** This node's own entry in the median of clock offsets. Unbounded, so only peers set limits. */
 const AGREES: Offset = { minMs: -Infinity, maxMs: Infinity };
 
 /**
@@ -113,7 +113,7 @@ export class MajorityClock {
     return this.#options.clock.monotonicMs();
   }
 
-  /** Recomputes the median clock offset of the voters. A down node's last report still counts. */
+  /** Recomputes the median of the voters' last reported clocks, as an offset from our own. */
   #count(): void {
     const voters = this.#options.voters();
     const offsets = voters.flatMap((id) =>

@@ -15,15 +15,19 @@ export const metadataConfigSchema = z.object({
   /** Directory for the Raft logs and the state machines. */
   dataDirectory: z.string().min(1),
   /**
-   * What this node does when its data directory is empty. `join`: a running cluster will add the
-   * node. `rejoin`: the node's disk was replaced. See docs/on-disk-format.md.
+   * What this node does when its data directory is empty. `bootstrap`: form a new cluster. `join`:
+   * wait for a running cluster to add it. `rejoin`: return as a member whose disk was replaced. See
+   * docs/on-disk-format.md.
    */
   whenEmpty: z.enum(['bootstrap', 'rejoin', 'join']).default('bootstrap'),
-  /** The region of the cluster. */
+  /** The cluster's S3 region name. */
   region: bootstrapOnly(z.string().min(1).default('us-east-1')),
   /** The zones of the cluster. */
   zones: bootstrapOnly(z.array(z.string().min(1)).min(1)),
-  /** Lets the cluster start with one zone and grow. Default: true; false if `nodeId` is set. */
+  /**
+   * Lets the cluster start with one zone and add more later. `azimuth server` turns it on unless
+   * the node is configured by hand with `nodeId`. Default: true; false if `nodeId` is set.
+   */
   canGrow: bootstrapOnly(z.boolean().default(false)),
   /** The initial number of index groups. */
   indexGroups: bootstrapOnly(z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1)),
@@ -34,7 +38,7 @@ export const metadataConfigSchema = z.object({
    * a node configured by `nodeId`.
    */
   erasureProfile: bootstrapOnly(profileSchema.default({ k: 4, m: 2 })),
-  /** The profile of objects up to `replicaBytesMax`. */
+  /** Redundancy of objects up to `replicaBytesMax`: with `k` = 1, they have `m` extra copies. */
   replicaProfile: bootstrapOnly(profileSchema.default({ k: 1, m: 2 })),
   /** Objects up to this size are stored in the metadata. */
   inlineBytesMax: bootstrapOnly(z.number().int().min(0).max(65_536).default(8_192)),

@@ -169,7 +169,7 @@ const GAUGES: Readonly<Record<string, Reading>> = {
       for (const { name, commands } of node?.indexes.values() ?? []) {
         for (const { next, consumers } of commands.state.events.summaries(null, Infinity)) {
           for (const { name: consumer, position } of consumers) {
-            // Skip ListenBucketNotification: its changing names would each add a time series.
+            // ListenBucketNotification consumers change names, and each would add a time series.
             if (!isListenerConsumer(consumer))
               gauge.inc({ group: name, consumer }, next - position);
           }

@@ -67,7 +67,7 @@ import { SessionService } from './sessions/session-service';
 
 /** How long a down storage node must send steady heartbeats before it is marked up. */
 const STEADY_MS = 1_000;
-/** How long a suspected storage node has to respond to a probe. */
+/** Timeout of the TCP probe that tests whether a storage node is still alive. */
 const PROBE_MS = 200;
 
 export interface MetadataNodeOptions extends MetadataConfig, NodeRuntime {
@@ -97,7 +97,7 @@ interface Network {
 export class MetadataNode {
   readonly root: GroupEndpoint<RootCommandSet>;
   readonly indexes = new Map<string, GroupEndpoint<IndexCommandSet>>();
-  /** The index state machines, including those of split children that have not started yet. */
+  /** State machines by index group, including groups that a split created but not yet started. */
   readonly #machines = new Map<string, Machine<IndexCommandSet>>();
   readonly service: SessionService;
   readonly #driver: MetadataDriver;
@@ -175,7 +175,7 @@ export class MetadataNode {
   }
 
   #endpointOf<T extends CommandSet>(name: string, group: RaftGroup, machine: Machine<T>) {
-    // Any command unquiesces the node, except lease renewals, which an idle cluster also sends.
+    // Any command wakes Raft from idle mode, except lease renewals, which never stop.
     const onCommand = (command: string): void => {
       if (command !== 'AcquireLease') this.#driver.unquiesce();
     };
@@ -245,7 +245,7 @@ export class MetadataNode {
       driver: this.#driver,
       seen: nodes.seen,
       commitsElsewhere: () => this.#reconciler.commitsElsewhere,
-      // Include the configured peers: a replica restored from an old copy may not know them.
+      // Also contact the configured peers: if our metadata is an old copy, it may not list them.
       handshakes: new HandshakeClient(options, () => [...options.peers, ...this.#neighbours()]),
       onPeer: (handshake) => this.#learnPeers(handshake),
       onStale: (staleness) => nodes.onStale(staleness),
@@ -299,7 +299,8 @@ export class MetadataNode {
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
         initial: initialGroups(options, root.commands),
-        // Host a split-off index group by default, until the root group has assigned its hosts.
+        // Keep a local replica of a newly split-off index group for as long as the root group has
+        // no record of which nodes should host it.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),
@@ -369,7 +370,7 @@ export class MetadataNode {
     return this.#driver.snapshotBytes;
   }
 
-  /** True while this node knows the leader of `root` and of each assigned group it votes in. */
+  /** True while this node knows the leader of `root` and of each group it hosts as a voter. */
   get isReady(): boolean {
     if (this.#history.isFenced || !this.#driver.isRunning) return false;
     const { nodeId } = this.#options;
@@ -417,13 +418,13 @@ export class MetadataNode {
     const { dataDirectory, logger } = this.#options;
     const closings = Array.from(this.#machines.values(), (each) => each.close());
     await Promise.allSettled(closings);
-    // Close `root` last. Its database lock keeps out a new process, which would assume a crash and
-    // delete the other state machines while they are still open.
+    // Close `root` last, because its database lock keeps a second process out. That process would
+    // find no clean-shutdown marker, and delete the still open state machines to rebuild them.
     closings.push(this.root.machine.close());
     await Promise.allSettled(closings);
     try {
       await Promise.all(closings);
-      // Record a clean shutdown only if startup finished, and so recovered every state machine.
+      // Without `#server`, startup did not finish, so the state may not be recovered and clean.
       if (this.#server !== null) markStateClosed(this.#options.files, dataDirectory);
     } catch (error) {
       logger.warn({ error }, 'state could not be made durable; the next startup rebuilds it');
@@ -448,7 +449,7 @@ export class MetadataNode {
     this.fail(error);
   }
 
-  /** Connects to the metadata nodes that `root` names, and updates the list after each change. */
+  /** Keeps our peer connections in step with the metadata nodes listed in the root Raft group. */
   #followPeers(): void {
     if (this.#closed.signal.aborted) return;
     const { peerList, transport, client } = this.#network;
@@ -507,7 +508,8 @@ export class MetadataNode {
           };
           const preface = prefaceOf(call);
           let admit: (() => void) | undefined;
-          // Decode lazily, so that a malformed `preface` fails a request instead of the process.
+          // `preface` is the client's session handshake. Decode it within a request, so that a
+          // malformed one fails that request instead of crashing the process.
           const check = (): void => {
             admit ??= this.#history.admission(
               preface === null ? NO_HISTORY : decodeWith(historySchema, preface),

@@ -22,11 +22,11 @@ import { LogDisk, SnapshotStore, STATE_FILE_NAME } from '@azimuth/raft';
 import type { LogIndex, VolumeReserve } from '@azimuth/raft';
 import type { NodeRuntime } from '@azimuth/runtime';
 
-/** Minimum LevelDB write buffer, shared by all index groups. `WriteBuffer` says why it is large. */
+/** Initial LevelDB write buffer memory, divided among the index groups. See `WriteBuffer`. */
 const INDEX_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /**
- * Caps the initial LevelDB write buffers at this fraction of the emergency disk space reserve, so
- * that startup can flush them even when the volume is otherwise full.
+ * At startup, the LevelDB write buffers are limited to this fraction of the disk space reserved for
+ * emergencies, so that they can be flushed even when the volume is otherwise full.
  */
 const WRITE_BUFFER_SHARE = 1 / 4;
 const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
@@ -34,7 +34,10 @@ const WRITE_BUFFER_BYTES_MIN = 4 * 1024 * 1024;
 const WRITE_BUFFER_BYTES_MAX = 160 * 1024 * 1024;
 /** Fraction of memory to which the LevelDB write buffers of all index groups may grow. */
 const WRITE_BUFFER_MEMORY_SHARE = 1 / 16;
-/** Disk bytes reserved for LevelDB's crash recovery, per byte that its write buffer grows. */
+/**
+ * LevelDB needs disk space to flush its write buffer after a crash. This many bytes are reserved
+ * for each byte of buffer beyond the initial size.
+ */
 const RECOVERY_SPACE_FACTOR = 1.5;
 /** Suffix of the empty file that names a directory's Raft group: `state/index-1/index-1.group`. */
 const NAME_SUFFIX = '.group';
@@ -69,9 +72,9 @@ export function markStatesCorrupt({ files, dataDirectory, logger }: NodeStorageO
 }
 
 /**
- * After a crash, deletes an index group's state if a snapshot and the Raft log from `logStart` can
- * rebuild it. The state would be rebuilt anyway, so this avoids a useless LevelDB recovery. Open
- * the root group's state first: its LevelDB lock proves that no other process uses these files.
+ * After a crash, deletes a Raft group's LevelDB if a snapshot and the log from `logStart` can
+ * rebuild it. It is written without fsync, so it would be discarded even after a LevelDB recovery.
+ * Open the root group's LevelDB first: its lock proves that no other process uses these files.
  */
 export async function removeUnclosedState(
   { files, random, dataDirectory, logger }: NodeStorageOptions,
@@ -140,7 +143,7 @@ export async function removeGroupFiles(
   }
 }
 
-/** Reads the persisted index group count: 0 while every node hosts all groups, NaN if corrupt. */
+/** Reads the saved number of index groups: 0 if none was saved, NaN if the file is corrupt. */
 export function readGroupCount(files: FileSystem, dataDirectory: string): number {
   const path = join(dataDirectory, GROUP_COUNT_FILE_NAME);
   return files.existsSync(path)
@@ -265,8 +268,8 @@ export async function openMachine<T extends CommandSet>(
 }
 
 /**
- * Returns an index group's write buffer limits. Before the buffer grows past its minimum, a file
- * reserves disk space. Crash recovery deletes that file, to have room to flush the buffer.
+ * Returns an index group's write buffer limits. Crash recovery needs disk space to flush the
+ * buffer, so it may exceed `minBytes` only after a placeholder file has reserved that space.
  */
 export function writeBufferOf(
   { files, process, reserve }: NodeStorageOptions,

@@ -46,7 +46,7 @@ export interface StoppedReplica {
   readonly directory: string;
   /** Other stopped nodes' directories. Each Raft group is recovered from its newest replica. */
   readonly others?: readonly string[];
-  /** The index group count at bootstrap. These must exist; later groups are discovered. */
+  /** How many index groups the cluster began with. Those from later splits are found on disk. */
   readonly indexGroups: number;
   readonly files: FileSystem;
   readonly clock: Clock;
@@ -57,12 +57,12 @@ export interface StoppedReplica {
 export interface GroupEnd {
   readonly group: string;
   readonly directory: string;
-  /** The directory of another replica whose log is longer but of an older term: a possible fork. */
+  /** The directory of a discarded replica whose log is longer, but ends in an older term. */
   readonly longerIn?: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
-  /** Time of the newest `root` group entry on the nodes that have this log; null if unknown. */
+  /** Time of the last `root` entry received by any node with this replica's log, or null. */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */
@@ -73,7 +73,7 @@ export interface GroupEnd {
 
 interface OpenGroup extends GroupEnd {
   readonly term: number;
-  /** The newest snapshot, if the log lacks its last entry and so must restart from it. */
+  /** The newest snapshot, if it ends at an entry that the log lacks. The log restarts from it. */
   readonly snapshot: SnapshotMark | null;
   readonly log: GroupLog;
   readonly snapshots: SnapshotStore;
@@ -89,8 +89,8 @@ interface OpenDirectory {
  * Returns each Raft group's last log position, `root` first. It verifies the newest snapshots and
  * changes no file.
  *
- * @throws StoreError INVALID_ARGUMENT when no directory has a group, or when the newest replica is
- *   in another directory and corrupt; STATE_CORRUPT
+ * @throws StoreError INVALID_ARGUMENT if a group is found in no directory, or if its newest copy is
+ *   in one of `replica.others` and corrupt; STATE_CORRUPT
  */
 export function inspectReplica(replica: StoppedReplica): Promise<readonly GroupEnd[]> {
   return withLogsOf(replica.files, [replica.directory, ...(replica.others ?? [])], (all) =>
@@ -105,9 +105,10 @@ async function hasCorruption(snapshots: SnapshotStore): Promise<boolean> {
 }
 
 /**
- * Makes `node` the only voter of all Raft groups, and returns the root log's new position. It only
- * appends to the logs, unless `replica.others` has newer ones to copy. The node must not start
- * before this resolves. After a crash, call it again with a higher `recovery.epoch`.
+ * Disaster recovery: makes `node` the only voter of all Raft groups, and returns the root log's new
+ * position. It only appends to a log, unless another stopped node (`replica.others`) has a newer
+ * one to copy. The node must not start before this resolves. After a crash, call this again with a
+ * higher `recovery.epoch`.
  *
  * @throws StoreError as {@link inspectReplica}; DISK_FULL, DISK_FENCED
  */
@@ -137,7 +138,8 @@ export async function recoverReplica(
     for (const name of [PEERS_FILE_NAME, GROUP_COUNT_FILE_NAME])
       files.rmSync(join(directory, name), { force: true });
     const index = (groups[0]?.index ?? 0) + 1;
-    // The new term gets its random `id` only once the node runs. An empty one matches any id.
+    // A term's random `id` tells it from a term of the same number in a diverged log. It is
+    // assigned only once the node runs. Until then it is empty, which matches any id.
     return { epochs: [{ term: firstTermOf(recovery), index, id: '', startedMs: 0 }], index };
   } finally {
     await wal.close();
@@ -194,7 +196,7 @@ async function newestEnds(
 ): Promise<OpenGroup[]> {
   const ends: OpenGroup[] = [];
   for (const each of all) {
-    // No WAL means that a backup was just restored here. The restore verified the snapshots.
+    // Skip verification if there is no WAL: a backup restore just wrote and verified these files.
     const isRead = verifiesSnapshots && each.wal !== null;
     for (const end of await endsIn(each, replica))
       ends.push({ ...end, isRotten: isRead && (await hasCorruption(end.snapshots)) });
@@ -286,7 +288,7 @@ async function copyNewerGroups(
   for (const end of foreign) await copyGroup(end, replica, wal);
 }
 
-/** Replaces our replica of a Raft group with the newer one `end`. Safe to rerun after a crash. */
+/** Overwrites our replica of a Raft group with `end`, a newer replica. Safe to rerun. */
 async function copyGroup(end: OpenGroup, replica: StoppedReplica, ours: Wal): Promise<void> {
   const { directory, files } = replica;
   const { group, log, snapshots } = end;
@@ -332,7 +334,7 @@ function endOf(
   };
 }
 
-/** Returns the time of the log's last command, ignoring those of an interrupted recovery. */
+/** Returns the timestamp of the log's last command other than `RECOVER`; null if there is none. */
 function lastCommandMs(log: GroupLog): number | null {
   for (let index = log.lastIndex(); index > log.snapshotIndex(); index -= 1) {
     const [entry] = log.entries(index, index + 1, 0);

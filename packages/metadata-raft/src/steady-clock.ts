@@ -9,15 +9,15 @@ const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
 /**
- * The largest backward jump of the wall clock that is accepted without an operator. If the jump is
- * wrong, new objects are backdated, so their retention ends early by up to this much.
+ * The largest backward jump of the wall clock that is accepted without an operator. If the new time
+ * is wrong, new objects are backdated, so their retention ends early by up to this much.
  */
 const STEP_BACK_MS_MAX = 3_600_000;
 
 interface SteadyClockOptions {
-  /** The wall time that most metadata nodes agree on. Reading it may throw. */
+  /** The wall time that most metadata nodes agree on. Throws until most have reported theirs. */
   readonly clock: TimeSource;
-  /** Returns this clock's state as last recorded in the root Raft group's log. */
+  /** Returns the `SteadyClock` reading last recorded in the root Raft group's log. */
   readonly rootTime: () => Pick<LogTime, 'steadyMs' | 'epoch'>;
   /** How long the wall clock must stay stable after a jump before its new time is trusted. */
   readonly holdMs: number;
@@ -30,11 +30,11 @@ interface SteadyClockOptions {
 export class SteadyClock {
   readonly #options: SteadyClockOptions;
   #epoch = 1;
-  /** This clock's time minus monotonic time. A wall clock jump changes it only once trusted. */
+  /** This clock's time minus monotonic time. */
   #offsetMs = -Infinity;
-  /** The wall clock's offset from the monotonic clock, and when (monotonic) it last jumped. */
+  /** Wall time minus monotonic time, and the monotonic time since which that offset has held. */
   #held: { readonly offsetMs: number; readonly sinceMs: number } | null = null;
-  /** True from startup until the wall clock jumps or first matches the time in the root log. */
+  /** True from startup until the wall clock jumps or first agrees with the cluster's time. */
   #isStarting = true;
 
   constructor(options: SteadyClockOptions) {
@@ -50,14 +50,15 @@ export class SteadyClock {
       this.#isStarting = this.#held === null;
       this.#held = { offsetMs: wallOffsetMs, sinceMs: readMs };
     }
-    // The root Raft log has no timestamp yet to check the wall clock against, so trust the clock.
+    // Zero means the Raft log has no timestamp yet to detect jumps by, so trust the wall clock.
     if (root.steadyMs === 0)
       return { wallMs, steadyMs: wallMs, epoch: this.#epoch, isStarting: true };
     if (root.epoch > this.#epoch) [this.#epoch, this.#offsetMs] = [root.epoch, -Infinity];
     if (Math.max(1, root.epoch) === this.#epoch)
       this.#offsetMs = Math.max(this.#offsetMs, root.steadyMs - readMs);
     if (this.#isStarting && Math.abs(wallOffsetMs - this.#offsetMs) <= CLOCK_TOLERANCE_MS) {
-      // Catch up with wall time, or the lag from many short downtimes would look like a clock jump.
+      // This clock stands still while the cluster is down. Catch up with wall time at startup, or
+      // many short downtimes would add up to a gap that looks like a wall clock jump.
       this.#offsetMs = Math.max(this.#offsetMs, wallOffsetMs);
       this.#isStarting = false;
     }
@@ -78,7 +79,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True if the wall clock differs from this clock, but has been stable long enough to trust. */
+  /** True if the wall clock has jumped, and been stable for long enough since to call `accept`. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;

@@ -91,7 +91,7 @@ type DocumentChange = Record<'name' | 'bucketId' | 'configuration', string> & {
   readonly expected: string | null;
 };
 
-/** Waits until the configuration in this process's cluster view differs from `expected`. */
+/** Waits until our cached copy of a bucket configuration is no longer the old one, `expected`. */
 function awaitConfigurationChange(
   { name, bucketId, configuration, expected }: DocumentChange,
   context: ObjectContext,
@@ -146,7 +146,6 @@ async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioni
       const message = 'The account has used up its quota for bucket configurations.';
       throw new S3Error('TooManyConfigurations', {}, { message, cause: error });
     }
-    // Any other INVALID_ARGUMENT means that the configuration document is too large.
     if (hasCode(error, 'INVALID_ARGUMENT')) {
       throw new S3Error('MaxMessageLengthExceeded', {}, { cause: error });
     }

@@ -33,7 +33,7 @@ interface DeleteTarget {
   readonly conditions: DeleteConditions;
   /** True removes a version in spite of a GOVERNANCE retention (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Which keys may be deleted without `versionId`, given the quota left for delete markers. */
+  /** Restricts deletes without `versionId` when the metadata quota is full, as they add markers. */
   readonly deletable?: DeletableKeys;
   /** Set when the delete marker is a copy of a marker in another region. */
   readonly replica?: ReplicaAttributes | null;
@@ -55,10 +55,10 @@ export async function deleteVersion(
   const { versionId, conditions, replica, deletable = 'any' } = target;
   const commit = (each: DeleteTarget) => commitDeletion(location, each, caller, context);
   if (versionId !== null || deletable === 'any') return commit(target);
-  // Over quota, a delete marker is allowed only if it hides an object. A replicated marker cannot
-  // guarantee that, because it may be older than the current version.
+  // The metadata quota is exceeded, so at most a delete marker that hides an object is allowed. One
+  // from another region (`replica`) may predate the current version, and hide nothing.
   if (deletable === 'none' || replica != null) throw metadataQuotaExceeded();
-  // These conditions hold only if an object exists, so the delete marker is sure to hide one.
+  // A delete with these conditions needs an existing object, so it is allowed even over quota.
   if (conditions.ifMatch !== null || needsVersion(conditions)) return commit(target);
   const deleted = await commit({ ...target, conditions: { ...conditions, ifMatch: ['*'] } });
   if (deleted.isDeleteMarker || location.bucket.versioning === 'unversioned') return deleted;

@@ -19,14 +19,14 @@ export interface VersionQuery {
   readonly versionId: string | null;
   /** Loads the location of the bytes too. It is a separate record, so the query costs more. */
   readonly withBody?: boolean;
-  /** True for tag and annotation requests: a current delete marker then gives 405, not 404. */
+  /** True for subresource requests, such as tags: a current delete marker gives 405, not 404. */
   readonly describes?: boolean;
 }
 
 /** The caller fields needed to recheck authorization against the version that is found. */
 type Decided = Pick<Caller, 'access' | 'decision' | 'signal'>;
 
-/** Limit on write attempts when the authorized version keeps changing concurrently. */
+/** Most attempts of a write whose object keeps changing between authorization and commit. */
 const ATTEMPTS_MAX = 5;
 
 /**
@@ -84,7 +84,7 @@ async function readThrough(
 ): Promise<FoundVersion | null> {
   const here = await lookUpHere();
   if (here !== null && here.head.isImported !== true) return here;
-  // If the import source has nothing newer, look locally again to catch a concurrent write.
+  // If the remote store has nothing newer, look locally again to catch a concurrent write.
   return (await lookUpThere(here?.head ?? null)) ?? lookUpHere();
 }
 
@@ -135,9 +135,9 @@ export async function requireVersion(
 }
 
 /**
- * Runs a write that replaces, changes or deletes a version. `write` must put `condition` into its
- * metadata command, which then fails if the version has changed since the request was authorized.
- * The write is then re-authorized and retried.
+ * Runs a write that replaces, changes or deletes a version. Authorization can depend on that
+ * version, so `write` must put `condition` into its metadata command. The command then fails if the
+ * version has changed since, and the write is re-authorized and retried.
  *
  * While the bucket is being imported from another store, `needs` says what to fetch from there
  * first: the named version, or all versions of the key.

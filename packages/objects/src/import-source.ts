@@ -17,7 +17,7 @@ export interface SourceVersion {
 /** The store that buckets are imported from. Any call may throw S3Error ServiceUnavailable. */
 export interface ImportSource {
   /**
-   * Returns the old store's version of a key if it supersedes the local one (`here`), or else null.
+   * Returns the import source's version of a key if it supersedes ours (`here`), or else null.
    *
    * @param versionId null for the current version
    */

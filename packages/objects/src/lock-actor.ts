@@ -5,12 +5,12 @@ import { objectLockOf, trackingOf } from '@azimuth/s3-protocol';
 import type { ObjectContext } from './object-context';
 
 /**
- * An account may add this many Object Lock audit entries a day per version of its quota. That
- * leaves room for backup tools, which add about one by extending each retention daily.
+ * An account's daily limit on Object Lock audit entries, as a multiple of its quota of object
+ * versions. Backup tools that extend every retention daily need about one entry per version.
  */
 const TRAIL_ENTRIES_PER_VERSION = 10;
 const TRAIL_ENTRIES_PER_DAY_MIN = 1_000;
-/** An account may add one Object Lock audit entry a day per this many bytes of its size quota. */
+/** An account's size quota, divided by this, limits its Object Lock audit entries per day. */
 const TRAIL_ENTRY_BYTES = 1_024;
 const AUTHOR_LENGTH_MAX = 200;
 
@@ -40,7 +40,7 @@ export function trackingFor(
   { view }: Pick<ObjectContext, 'view'>,
 ): ReturnType<typeof trackingOf> {
   const author = accessKeyId ?? service ?? (kind === 'anonymous' ? kind : arn);
-  // Use the latest bucket record: `windowDays` may have changed during a long upload.
+  // Reread how long the bucket keeps deleted versions: it may have changed during a long upload.
   const known = view.knownBucket(bucket.name);
   const windowDays = (known?.bucketId === bucket.bucketId ? known : bucket).windowDays;
   return trackingOf(

@@ -6,9 +6,9 @@ import { toS3Error } from '@azimuth/s3-protocol';
 
 import type { Caller, ObjectContext } from './object-context';
 
-/** How long a write's rejection is delayed so that the cluster view is fresh for the retry. */
+/** Longest delay in rejecting a write for a stale cluster view, so its retry finds a fresh one. */
 const REFUSAL_WAIT_MS = 1_000;
-/** Poll interval for the cluster view's age. A refresh without changes emits no event. */
+/** How often a write that waits to be rejected checks if the cached cluster state is fresh. */
 const REFUSAL_POLL_MS = 100;
 
 /**

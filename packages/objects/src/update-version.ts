@@ -18,7 +18,7 @@ export type VersionChange = Pick<
 export interface VersionUpdate {
   /** The version that the caller names; null for the current one. */
   readonly versionId: string | null;
-  /** Builds the change. `found` is null on the first attempt; only retries look up the version. */
+  /** Builds the change. `found` is the version to update, or null if it was not read beforehand. */
   readonly changeOf: (found: VersionHead | null) => VersionChange;
 }
 
@@ -84,8 +84,8 @@ async function requireQuota(
 }
 
 /**
- * Applies replicated tags, ACL and lock to a version. The last writer in any region wins (V-23). If
- * `changed` is absent, it only checks that the version exists here.
+ * Applies replicated tags, ACL and lock to a version. `changed` says when and in which region they
+ * were set; the last writer wins (V-23). Without it, only checks that the version exists.
  *
  * @throws S3Error NoSuchVersion, QuotaExceeded
  */

@@ -23,9 +23,9 @@ export type WantedEncryption =
 /** How a new version or upload gets its data key. */
 export interface KeyChoice {
   readonly encryption?: WantedEncryption | undefined;
-  /** Encrypts the ETag. A replica passes its original's key, so that both ETags match (E-5). */
+  /** Key that encrypts the ETag (E-5). Replication passes the source's, to get the same ETag. */
   readonly etagKey?: Buffer | null | undefined;
-  /** The wrapped key of an SSE-C replica received as ciphertext. Only a client can unwrap it. */
+  /** The wrapped data key of an SSE-C object replicated from another region, stored as it is. */
   readonly received?: VersionEncryption | undefined;
 }
 
@@ -109,7 +109,7 @@ export async function openVersionKey(
 type RequireDecrypt = (kmsKey: KeyRecord, context: EncryptionContext) => Promise<void>;
 
 /**
- * Unwraps a version's data key with a custom KMS permission check, as background jobs need.
+ * Unwraps a version's data key. For a KMS key, it first checks permission with `requireDecrypt`.
  *
  * @throws as `requireDecrypt` and `ObjectKeys.open`
  */

@@ -20,8 +20,8 @@ export function isBeyondParity(
 }
 
 /**
- * True if a placement group has lost more than m disks, and an operator has accepted each loss. Its
- * shard slots may then move although fewer than k are readable.
+ * True if a placement group has lost more than m disks, and an operator has accepted each loss.
+ * Those disks may then be replaced, although too few shards remain to rebuild their contents.
  */
 export function isLossAccepted(map: ClusterMap, group: PlacementGroup): boolean {
   const { slots, acceptedLoss } = group;

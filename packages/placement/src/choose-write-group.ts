@@ -44,7 +44,7 @@ export interface WriteGroupChoice {
   readonly kind: GroupKind;
   /** True for disks that this process recently saw fail, before the cluster map shows it. */
   isSuspect(diskId: DiskId): boolean;
-  /** Allows only full-profile placement groups with every disk usable; see `OutagePolicy`. */
+  /** Excludes placement groups that have reduced redundancy or any unusable disk. */
   readonly fullyWritableOnly?: boolean | undefined;
   /** Ids of the placement groups that this write has already tried. */
   readonly excluded?: ReadonlySet<number> | undefined;
@@ -56,7 +56,7 @@ export interface WriteGroupChoice {
 /**
  * Chooses a placement group for a new blob; null when none can store it durably enough now.
  *
- * It prefers a normal group with all disks usable, then one opened for an outage, then the one with
+ * It prefers a normal group with all disks usable, then a reduced-redundancy one, then the one with
  * the fewest unusable disks. A large blob is replicated only if no erasure-coded group can take it.
  * Ties are broken at random, weighted by free space, so gateways need no coordination.
  *
@@ -95,16 +95,16 @@ function sampleOf(groups: readonly PlacementGroup[], random: Random): Iterable<P
 
 type GroupCriteria = Omit<WriteGroupChoice, 'random'>;
 
-/** The best placement groups for a write. `ends`: their cumulative weights, or null if equal. */
+/** The best placement groups for a write, and their cumulative weights (`ends`), if weighted. */
 interface Candidates {
   readonly groups: readonly PlacementGroup[];
   readonly ends: readonly number[] | null;
-  /** All placement groups that can take the write, including the lower-ranked ones. */
+  /** All placement groups that can take the write, not only the best ones. */
   readonly possible: readonly PlacementGroup[];
 }
 
 const usualGroups = new TopologyCache<Candidates>();
-/** How many cached placement groups a write tries at random before it ranks the groups anew. */
+/** Random tries to find a usable placement group among the best, before considering others. */
 const DRAWS_MAX = 16;
 /**
  * Most placement groups to rank for one write, which bounds CPU use while a zone is unreachable. A
@@ -144,10 +144,7 @@ function bestGroups(
   };
 }
 
-/**
- * Returns running totals of the placement groups' weights, for a weighted random choice. A group's
- * weight is the minimum, over its disks, of free bytes per shard slot.
- */
+/** Returns running totals of the groups' weights, for a random draw that favors emptier disks. */
 function cumulativeWeights(
   map: ClusterMap,
   usage: Usage,
@@ -169,15 +166,12 @@ function draw({ groups, ends }: Candidates, random: Random): PlacementGroup | nu
   return groups[lowerBound(ends, random.next() * (ends.at(-1) ?? 0))] ?? null;
 }
 
-/**
- * Penalties in choosing a multi-zone placement group for a write; the lowest total wins. A draining
- * disk costs least, as it only adds data to move. An unusable disk costs more, as it causes repair.
- */
+/** Penalty for a draining disk. A write picks the placement group with the least total penalty. */
 const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
 const OTHER_KIND_RANK = 1_000;
-/** Penalty for replicating a large single-zone blob instead of erasure-coding it. */
+/** Makes a write of a large single-zone blob prefer erasure-coded groups to replicated ones. */
 const COPIES_RANK = 2;
 const OTHER_ZONE_RANK = 4;
 const ONE_ZONE_SLOT_OUT_RANK = 8;
@@ -221,8 +215,8 @@ function rankOfLocation(group: PlacementGroup, choice: GroupCriteria, slotsOut: 
 }
 
 /**
- * True if some placement group of `kind` has full redundancy and all its disks accept writes.
- * Groups confined to one zone count only if `spread` is `one-zone`.
+ * True if some placement group of `kind` (erasure-coded or replicated) has full redundancy and only
+ * writable disks. Groups confined to one zone count only if `spread` is `one-zone`.
  */
 export function hasWritableGroup(
   map: ClusterMap,

@@ -55,7 +55,7 @@ export interface DiskEntry {
   readonly zone: ZoneId;
   readonly capacityBytes: number;
   readonly state: DiskState;
-  /** When the disk went `down`, in Raft log time. Absent in other states. */
+  /** The timestamp of the Raft entry that marked the disk `down`. Absent in other states. */
   readonly downSinceMs?: number;
   /** The label by which storage classes choose their disks. Absent for the default pool. */
   readonly pool?: string | undefined;
@@ -68,7 +68,8 @@ export type IntentScope = 'disk' | 'node' | 'zone';
 /**
  * What an operator wants for a disk, a node or a zone. Without an intent it is in service.
  * - `drain`: it keeps serving while its shards move to other disks.
- * - `replace`: like `drain`, but it counts as lost if down, and shards may wait for new hardware.
+ * - `replace`: like `drain`, but it counts as lost if down. Its data need not fit on the remaining
+ *   disks, because new hardware will take it.
  * - `retire`: it will not return. It gets no writes, and its shards move.
  * - `maintenance`: it is away for a while. It gets no writes, and its shards stay.
  */
@@ -134,7 +135,7 @@ export interface ClusterSettings {
   readonly zones: readonly ZoneId[];
   /** The erasure coding k and m of objects larger than `replicaBytesMax`. */
   readonly erasureProfile: Profile;
-  /** The k and m of replicated objects: those above `inlineBytesMax`, up to `replicaBytesMax`. */
+  /** Redundancy of non-inline objects up to `replicaBytesMax`. With k = 1, that is m + 1 copies. */
   readonly replicaProfile: Profile;
   readonly inlineBytesMax: number;
   readonly replicaBytesMax: number;
@@ -142,7 +143,7 @@ export interface ClusterSettings {
   readonly blockBytes: number;
   /** The current number of Raft groups over which object metadata is partitioned. */
   readonly indexGroups: number;
-  /** The number of index groups at bootstrap. Absent until the first split. */
+  /** The number of index groups at bootstrap. Absent while `indexGroups` is still that number. */
   readonly foundedIndexGroups?: number;
   /** The number of index groups that an operator has requested. */
   readonly wantedIndexGroups?: number;
@@ -152,7 +153,7 @@ export interface ClusterSettings {
   readonly lifecycleDaySeconds?: number;
   /** True when the cluster may bootstrap with one zone, and spread its data once more are added. */
   readonly canGrow?: boolean;
-  /** Minimum state machine version that every metadata node applies. Absent until first agreed. */
+  /** The Raft state machine version that all metadata nodes support. Absent until first agreed. */
   readonly applyVersion?: number;
   /** The operator's settings for each storage class, by class name. */
   readonly classes?: Readonly<Record<string, ClassSettings>>;
@@ -169,7 +170,7 @@ export interface ClusterMap {
   readonly intents?: ReadonlyMap<string, Intent>;
   /** Whether the region is active or passive. Absent until the first change, meaning active. */
   readonly regionState?: RegionState;
-  /** Last measured disk usage. Absent until some disk is 1 % full; all then count as empty. */
+  /** Last measured disk usage. Absent, meaning empty disks, until some disk is 1 % full. */
   readonly usage?: Usage | undefined;
   /** Restricts placement to this disk pool. Set only in a storage class's view (`mapOfClass`). */
   readonly pool?: string | undefined;

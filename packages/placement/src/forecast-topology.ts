@@ -41,13 +41,13 @@ export interface ForecastMove {
 
 export type TopologyForecast = ReturnType<typeof forecastTopology>;
 
-/** Maximum planner rounds in a forecast. Each moves at most one slot per placement group. */
+/** Most runs of the placement planner in one forecast, in case it does not converge. */
 const ROUNDS_MAX = 10_000;
 
 /**
  * Predicts the result of a topology change by running the real planner on a copy of the map until
- * it converges. The result is exact if nothing else changes meanwhile. A large cluster would need
- * hundreds of rounds, so there all moves start at once, and the real targets may differ. Pure.
+ * it converges. The result is exact if nothing else changes meanwhile, except in a large cluster.
+ * For that, it saves time by starting all moves at once, so the real target disks may differ. Pure.
  */
 export function forecastTopology(
   map: ClusterMap,
@@ -72,7 +72,7 @@ export function forecastTopology(
     );
   return {
     ...run,
-    /** Slots that no disk can take. */
+    /** The placement group slots that cannot leave their disk, as no other disk can take them. */
     stuck,
     /** One-zone placement groups whose disks will not return. Their blobs are lost. */
     lost: lost.map(({ pgId }) => pgId),
@@ -122,7 +122,7 @@ interface Run {
   readonly moves: readonly ForecastMove[];
   /** Number of placement groups that the topology change creates. */
   readonly opened: number;
-  /** Ids of the single-zone placement groups whose blobs must be copied to other groups. */
+  /** Ids of the placement groups that the topology change removes, after moving their blobs. */
   readonly emptied: readonly number[];
   /** The cluster map after all planned shard slot moves have finished. */
   readonly after: ClusterMap;
@@ -161,7 +161,7 @@ function runToConvergence(
   return { moves, opened, emptied, after: map };
 }
 
-/** The placement groups to evacuate whose blobs are still readable. */
+/** The placement groups that must be evacuated and have enough readable disks for that. */
 function groupsToEmpty(map: ClusterMap): ReadonlySet<number> {
   const groups = [...map.groups.values()].filter(
     (group) => isToBeEmptied(group) && hasSources(map, group),
@@ -250,7 +250,7 @@ function fullDisks(
 
 /**
  * Returns why a topology change would stop erasure-coded or replicated (`kind`) writes, or null.
- * Writes that could go on only with reduced redundancy count as stopped, except for maintenance.
+ * Only for a `maintenance` change is it enough that writes can go on with reduced redundancy.
  */
 function writeProblem(
   before: ClusterMap,
@@ -260,7 +260,7 @@ function writeProblem(
   const { replicaProfile } = before.settings;
   if (kindOfProfile(profileOfKind(before, kind)) !== kind) return null;
   if (change.kind === 'maintenance') {
-    // Check only replicated writes: with too few disks, erasure-coded writes fall back to those.
+    // Whatever `kind` is, writes can go on if replication is possible: they fall back to it.
     if (reducedProfile(disksInService(after), replicaProfile, 'replica') !== null) return null;
     return `${kind} writes could not survive a zone loss with the remaining zones`;
   }

@@ -22,10 +22,7 @@ export function hasFormerProfile(
   return profile.k !== settings.erasureProfile.k || profile.m !== settings.erasureProfile.m;
 }
 
-/**
- * True for a placement group whose blobs must be re-encoded with the cluster's new erasure profile.
- * The blobs of a storage class with its own placement keep their profile.
- */
+/** True for a placement group whose blobs must be re-encoded with a new erasure profile. */
 export function isSuperseded(map: Pick<ClusterMap, 'settings'>, group: PlacementGroup): boolean {
   const { state, backfill, storageClass } = group;
   if (state !== 'sealed' || backfill !== null || storageClass !== undefined) return false;
@@ -98,7 +95,7 @@ export function forecastProfile(map: ClusterMap, erasureProfile: Profile, usage:
     capacityBytes,
     usedBytes,
     afterBytes,
-    /** Disk usage with both the old and the re-encoded shards, as backups may pin the old. */
+    /** Worst-case disk usage: all data is re-encoded, but no original shard is deleted yet. */
     peakBytes: usedBytes + newBytes,
     /** The reasons to refuse the change; empty when it is allowed. */
     problems,

@@ -3,11 +3,11 @@ import type { SlotMove } from './move-draft';
 import type { MoveOptions } from './plan-moves';
 
 export interface GroupPlanOptions extends MoveOptions {
-  /** Minimum number of replicated, and of erasure-coded, placement groups at full redundancy. */
+  /** Minimum number of full-redundancy placement groups per kind (replicated, erasure-coded). */
   readonly groupsPerKind: number;
-  /** Minimum number of placement groups to open when none is fully writable. */
+  /** Minimum number of placement groups to create when an outage leaves none fully writable. */
   readonly groupsPerOutage: number;
-  /** Minimum one-zone placement groups per zone and kind (replicated, erasure); 0 disables. */
+  /** Like `groupsPerKind`, but per zone, for groups confined to one zone. 0 disables them. */
   readonly oneZoneGroupsPerKind: number;
   /** The storage classes for which placement groups within a single zone are also planned. */
   readonly oneZoneClasses?: readonly string[];
@@ -26,7 +26,7 @@ export const DEFAULT_GROUP_PLAN_OPTIONS = {
 /** Batch limit for creating placement groups. Later planning rounds create the rest. */
 export const OPEN_PER_PLAN_MAX = 400;
 
-/** Cap on the target number of placement groups per disk. It balances disks to a few percent. */
+/** The most placement groups that we aim for per disk: enough to fill disks almost evenly. */
 const SLOTS_PER_DISK_MAX = 54;
 /** Up to this many disks, a cluster gets only the minimum number of placement groups. */
 const FEW_DISKS = 12;
@@ -36,10 +36,10 @@ export function slotsPerDisk(disks: number): number {
   return Math.max(0, Math.min(SLOTS_PER_DISK_MAX, disks - FEW_DISKS));
 }
 
-/** A disk's placement groups for small objects, as a fraction of those for large objects. */
+/** A disk is in this many small-object placement groups per large-object one. */
 const SMALL_SLOTS_SHARE = 1 / 6;
 
-/** Returns how many placement groups are needed to reach the target number of groups per disk. */
+/** How many placement groups give each disk its target count. `isSmall`: for small objects. */
 export function groupsToSpread(disks: number, { k, m }: Profile, isSmall: boolean): number {
   const slots = Math.floor(slotsPerDisk(disks) * (isSmall ? SMALL_SLOTS_SHARE : 1));
   return Math.floor((disks * slots) / (k + m));

@@ -38,12 +38,12 @@ interface Target {
   readonly rank: readonly number[];
 }
 
-/** The cluster-wide limit on concurrent backfills. Urgent ones have a separate, equal limit. */
+/** The limit on concurrent backfills in a cluster of `disks` disks. Urgent ones count apart. */
 export function movesAtOnce(disks: number, backfillsMax: number): number {
   return backfillsMax * Math.max(1, Math.floor(disks / DISKS_PER_BUDGET));
 }
 
-/** Collects one plan's shard slot moves, choosing target disks within the concurrency limits. */
+/** Builds a plan of backfills, choosing their target disks within the concurrency limits. */
 export class MoveDraft {
   readonly map: ClusterMap;
   readonly moves: SlotMove[] = [];
@@ -51,7 +51,7 @@ export class MoveDraft {
   readonly largestBytes: number;
   readonly #backfillsMax: number;
   readonly #emptySlotBytes: number;
-  /** The disks in service. */
+  /** The disks that shards may be moved to: all disks in service. */
   readonly #targets: ReadonlyMap<DiskId, DiskEntry>;
   readonly #targetsOfNodes: readonly (readonly DiskEntry[])[];
   /** The bytes on each disk, with those that are on their way to it. */
@@ -78,7 +78,7 @@ export class MoveDraft {
       for (const diskId of group.slots) addTo(this.#bytes, diskId, bytes);
       if (group.backfill !== null) addTo(this.#bytes, group.backfill.targetDiskId, bytes);
     }
-    // Stray shards and other storage classes also use disk space.
+    // Use a disk's reported usage if higher: it may hold data outside these placement groups.
     for (const [diskId, usedBytes] of map.usage?.diskBytes ?? []) {
       this.#bytes.set(diskId, Math.max(usedBytes, this.#bytes.get(diskId) ?? 0));
     }
@@ -89,7 +89,7 @@ export class MoveDraft {
     return (this.map.usage?.slotBytes.get(pgId) ?? 0) + this.#emptySlotBytes;
   }
 
-  /** Counts a backfill against the concurrency limits of `to` and, unless urgent, of `from`. */
+  /** Counts a backfill against the concurrency limit of disk `to`, and of `from` if `voluntary`. */
   count(kind: MoveKind, from: DiskId, to: DiskId): void {
     const { urgent, voluntary } = this.#running;
     for (const running of kind === 'urgent' ? [urgent, voluntary] : [voluntary]) {
@@ -147,10 +147,10 @@ export class MoveDraft {
   }
 
   /**
-   * Returns the best disk to move a placement group's shard `slot` to. In order of preference:
-   * keeps the promised fault tolerance, same zone, fewest of the group's shards on the node, enough
-   * space, no other move, emptiest. Null if no disk lets the group survive losing a zone plus
-   * `floor` nodes.
+   * Returns the best disk to move a placement group's shard `slot` to. Prefers, in this order, one
+   * that keeps the promised fault tolerance, is in the shard's zone, is on the node with the fewest
+   * of the group's shards, has room, is not busy with other moves, and is emptiest. Null if no disk
+   * lets the group survive losing a zone plus `floor` nodes.
    */
   #chooseTarget(
     kind: MoveKind,
@@ -169,7 +169,7 @@ export class MoveDraft {
       const first = disks[0] as DiskEntry;
       const locality = [first.zone === ownZone ? 0 : 1, onNode.get(first.nodeId) ?? 0];
       if (isBetter(bestRank.slice(0, 3), [0, ...locality])) continue;
-      // Fault tolerance is expensive to compute and equal for a node's disks, so check only one.
+      // Try only the node's best disk: the costly fault tolerance checks are the same for all.
       const free = this.#bestOfNode(kind, group, disks, others);
       if (free === null) continue;
       if (!isBetter([0, ...locality, ...free.rank], bestRank)) continue;

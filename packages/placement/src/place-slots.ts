@@ -4,7 +4,7 @@ import { isDiskWritable, leavingIntent, zonesInService } from './cluster-map';
 import type { ClusterMap, DiskEntry, DiskId, Profile, ZoneId } from './cluster-map';
 import { failureDomainOf } from './zone-condition';
 
-/** A failure domain with up to this many disks breaks load ties in fixed order, not at random. */
+/** Among equally loaded disks, pick at random only if their failure domain has more than this. */
 const UNMIXED_DISKS_MAX = 4;
 
 /** Each disk's placement groups per byte of capacity. Less loaded disks are preferred. */
@@ -98,7 +98,7 @@ function leastLoaded(
   return best;
 }
 
-/** Disks that may get new slots: they are writable and not leaving. */
+/** Disks that may be assigned to placement groups: writable, and not being removed. */
 export function disksInService(map: ClusterMap): DisksByDomain {
   return disksByDomain(map, ({ diskId }) => isDiskInService(map, diskId));
 }
@@ -107,7 +107,7 @@ export function isDiskInService(map: ClusterMap, diskId: DiskId): boolean {
   return isDiskWritable(map, diskId) && leavingIntent(map, diskId) === null;
 }
 
-/** The disks of one zone that match `isWanted`, by the failure domains in the zone. */
+/** Returns the disks of `zone` that match `isWanted`, grouped by failure domain. */
 export function disksInsideZone(
   map: ClusterMap,
   zone: ZoneId,

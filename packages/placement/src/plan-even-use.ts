@@ -22,9 +22,10 @@ interface Share {
 }
 
 /**
- * Rebalances (M4): moves shard slots from the fullest disks to the emptiest. Fullness counts the
- * bytes of assigned slots, not used bytes, because moved shards stay on their old disk for a while.
- * Replicated, erasure-coded and one-zone groups grow at different rates, so are balanced apart.
+ * Rebalances (M4): moves placement groups' shards from the fullest disks to the emptiest. Fullness
+ * counts assigned bytes, not used bytes, because moved shards stay on their old disk for a while.
+ * Replicated, erasure-coded and one-zone groups grow at different rates, so each kind is balanced
+ * separately.
  *
  * After a move, the target is still emptier than the source was, so planning terminates.
  */
@@ -76,7 +77,7 @@ function fillOf({ bytes, disk }: Share, addedBytes = 0): number {
 
 /** Plans to move one placement group's shards from `source` to an emptier disk, if possible. */
 function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, Share[]>): boolean {
-  // Skip slots under half the average size: moving them would hardly relieve the disk.
+  // Skip placement groups with under half the average bytes on this disk: they free too little.
   const bytesMin = source.bytes / source.slots.length / 2;
   const slots = source.slots.filter(
     ({ group, bytes }) => bytes >= bytesMin && !draft.isMoving(group),
@@ -90,7 +91,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
       source.slots.splice(source.slots.indexOf(held), 1);
       source.bytes -= held.bytes;
       target.bytes += held.bytes;
-      // Each target disk gets one move per round, which spreads the moves over the emptiest disks.
+      // Drop the target from the candidates, so that the next moves go to other disks.
       inZone.splice(inZone.indexOf(target), 1);
       return true;
     }
@@ -108,13 +109,14 @@ function moveToOneOf(
   const { map, largestBytes } = draft;
   const { disk: from } = source;
   const fill = fillOf(source);
-  // The target's fill ratio must end up below the source's current one, by a margin. Otherwise
-  // disks of almost equal size would swap data without benefit.
+  // The highest fill ratio that the target may reach, given the larger disk's capacity. It is a
+  // margin below the source's ratio, or disks of almost equal size would swap data without benefit.
   const fillMax = (largerBytes: number): number =>
     fill - Math.max(bytes / 2 / largerBytes, TOLERANCE * fill);
   for (const target of targets) {
     const { disk: to } = target;
-    // Stop if even the largest disk would get too full at this fill ratio: later ones are fuller.
+    // `targets` is sorted emptiest first. If this one would get too full even with the capacity of
+    // the largest disk, so would all the rest.
     if (fillOf(target) + bytes / largestBytes > fillMax(largestBytes)) return null;
     const isOtherZone = to.zone !== from.zone;
     if (isOtherZone && slotsInZone(map, group, to.zone) >= slotsInZone(map, group, from.zone))

@@ -23,11 +23,14 @@ import { reducedProfile } from './reduced-profile';
 
 /** Maximum number of placement groups, so that a planner bug cannot create them endlessly. */
 export const GROUPS_MAX = 65_536;
-/** Cap on placement groups opened to spread data. The other half is kept for use in outages. */
+/**
+ * From this many placement groups on, none are added just to spread data over more disks. The rest
+ * of `GROUPS_MAX` is kept for the groups that take writes during outages.
+ */
 const SPREADING_GROUPS_MAX = GROUPS_MAX / 2;
-/** Most placement groups that one plan opens, and most that it seals. Later plans do the rest. */
+/** Most placement groups that one plan creates, and most that it closes to new writes. */
 const CHANGES_PER_PLAN_MAX = 1_000;
-/** Of the placement groups created during an outage, how many each disk should belong to. */
+/** When placement groups are added to take writes in an outage, each live disk joins this many. */
 const OUTAGE_SLOTS_PER_DISK = 2;
 
 /** Plans the next changes to placement groups. Pure. Converges after a few applied plans. */
@@ -89,7 +92,8 @@ function planFamily(map: ClusterMap, options: GroupPlanOptions, hasCapacity: boo
   }
   const oneZone = planOneZone(map, options);
   open.push(...oneZone.open);
-  // Sealing a one-zone group copies all its blobs out. Hold off if a backfill may fix it instead.
+  // Sealing a single-zone placement group evacuates all its blobs. Hold off while a backfill is
+  // planned for it, because replacing one disk may make the evacuation unnecessary.
   const moving = new Set(backfill.map(({ pgId }) => pgId));
   seal.push(...oneZone.seal.filter(({ pgId }) => !moving.has(pgId)));
   return {
@@ -161,7 +165,7 @@ function planKind(
   draft: GroupDraft,
 ): void {
   const profile = profileOfKind(map, kind);
-  // An erasure profile with k = 1 is plain replication, so it needs no groups of its own.
+  // The kinds differ if the erasure profile has k = 1. The replicated groups then serve it too.
   if (kindOfProfile(profile) !== kind || awaitsZones(map)) return;
   const groups = [...map.groups.values()].filter(
     (group) => group.zone === undefined && kindOfProfile(group.profile) === kind,
@@ -171,7 +175,7 @@ function planKind(
     (group) => group.state === 'active' && isGroupWritable(map, group),
   );
 
-  // Count the groups that are read-only just for a backfill too: they need no replacement.
+  // The placement groups that take writes now, or will again once their backfill ends.
   const lasting = normal.filter(({ state, backfill }) => state === 'active' || backfill !== null);
   const domains = disksInService(map);
   const isSmall = kindOfProfile(map.settings.erasureProfile) !== kind;
@@ -208,8 +212,8 @@ function countDisks(domains: DisksByDomain): number {
 }
 
 /**
- * Plans `count` new placement groups with `profile`, spread evenly over all zones, and more as long
- * as they use underused disks. Returns how many it planned.
+ * Plans `count` new placement groups with `profile`, each spread evenly over all zones. May add
+ * extra groups to put underused disks to work. Returns how many it planned.
  */
 function openNormal(
   map: ClusterMap,
@@ -234,7 +238,7 @@ function openNormal(
     if (!isWanted) {
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
-      // Before opening groups just to fill underused disks, wait for rebalancing to fill them.
+      // Create no placement group just for underused disks while rebalancing can still fill them.
       waitsForMoves ??= hasSlotToMove(map, normal);
       if (waitsForMoves) return opened;
     }
@@ -252,10 +256,10 @@ function openNormal(
 
 /**
  * Returns the disks that are in far fewer placement groups than their fair share, by capacity, of
- * their failure domain. The planner creates groups until none is left.
+ * their failure domain. The planner creates groups until no such disk is left.
  *
- * A new group uses up to `perDomainMax` disks of the domain, so it raises the fair share too, and a
- * disk might only ever reach 1 / `perDomainMax` of it. The threshold is half of that, so planning
+ * A new group adds 1 to a disk's count, but up to `perDomainMax` to its domain's total. So a disk
+ * might only ever reach 1 / `perDomainMax` of its share. The threshold is half of that, so planning
  * terminates.
  */
 function underusedDisks(
@@ -276,7 +280,7 @@ function underusedDisks(
   return underused;
 }
 
-/** Plans reduced-redundancy placement groups. Prefers to reopen sealed ones on writable disks. */
+/** Plans reduced-redundancy placement groups, preferably by reopening ones closed to writes. */
 function openReduced(
   map: ClusterMap,
   options: GroupPlanOptions,

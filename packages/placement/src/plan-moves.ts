@@ -19,18 +19,18 @@ export interface MoveOptions {
   readonly backfillsMax: number;
   /**
    * True once no node has joined for half a minute. Until then nothing is rebalanced, and a cluster
-   * too small for its k+m waits for more nodes instead of opening narrower placement groups.
+   * too small for its k+m waits for more nodes instead of using a code with fewer shards.
    */
   readonly isSettled: boolean;
   /** The cluster's time, on the same clock as `downSinceMs` of nodes. */
   readonly nowMs: number;
-  /** After a node is down for this long, its slots move, unless its whole zone is down. */
+  /** After a node is down this long, its shards are rebuilt elsewhere, except in a zone outage. */
   readonly nodeGraceMs: number;
   /** Placement groups whose backfill keeps failing, as reported by the curator. */
   readonly stuckGroups?: ReadonlySet<number>;
 }
 
-/** Why a shard slot must move. Urgency 0 is lost data, 1 is data at risk, 2 is a planned move. */
+/** Why shards must leave a disk. Urgency 0 is lost data, 1 is data at risk, 2 is a planned move. */
 interface Leave {
   readonly urgency: 0 | 1 | 2;
   readonly reason: string;
@@ -47,7 +47,8 @@ interface Leave {
  * M4 to disks that hold less than their share by capacity, unless a disk has an outage.
  *
  * M5: a move that keeps failing never delays M1. If its group's disks are all readable, it counts
- * against the limits of M2 to M4, or such moves could close all healthy groups to writes.
+ * against the concurrency limits of M2 to M4. A group takes no writes during a move, so an
+ * unlimited number of stuck moves could leave no healthy group to write to.
  *
  * After a move of M2 to M4, a group's fault tolerance is no lower than before, or meets the target.
  * Each step of M3 gets closer to the target, so planning terminates.
@@ -79,8 +80,8 @@ function isOut(map: ClusterMap, diskId: DiskId): boolean {
 }
 
 /**
- * Counts a running backfill against the concurrency limits. So as not to block other moves, it is
- * not counted if it cannot proceed, or keeps failing in a group with an unreadable disk (M5).
+ * Counts `group`'s running backfill against the concurrency limits, unless it would only block
+ * other moves (M5): it cannot proceed, or it keeps failing while a disk of `group` is unreadable.
  */
 function countStarted(draft: MoveDraft, group: PlacementGroup, options: MoveOptions): void {
   const { map } = draft;
@@ -109,9 +110,9 @@ export function hasSources(map: ClusterMap, { slots, profile }: PlacementGroup):
   return slots.filter((diskId) => isDiskReadable(map, diskId)).length >= profile.k;
 }
 
-/** True for a disk on which a backfill cannot finish, so that it may be retargeted. */
+/** True if a backfill to this disk cannot finish, and so may be given another target disk. */
 export function isUnfitTarget(map: ClusterMap, diskId: DiskId): boolean {
-  // Give up on a backfill to a full disk too, because the disk may stay full.
+  // A full disk is not `online`, so it counts as unfit: it may never have room again.
   const disk = map.disks.get(diskId);
   if (disk?.state !== 'online' || disk.pool !== map.pool) return true;
   return !isDiskReadable(map, diskId) || leavingIntent(map, diskId) !== null;
@@ -170,8 +171,8 @@ function planLeaving(
 }
 
 /**
- * Returns, with the reason, the one-zone placement groups with a slot that must leave its disk but
- * fits on no other disk of the zone. Their blobs must be copied out instead.
+ * Finds the one-zone placement groups that must leave a disk, but have no replacement disk in their
+ * zone. Their blobs must be copied to other groups instead. Returns the reason by group id.
  */
 export function stuckInZone(map: ClusterMap, options: MoveOptions): ReadonlyMap<number, string> {
   const stuck = new Map<number, string>();
@@ -192,7 +193,7 @@ export function stuckInZone(map: ClusterMap, options: MoveOptions): ReadonlyMap<
   return stuck;
 }
 
-/** True while a backfill should keep its target disk, which accepts data or soon will again. */
+/** True if a backfill to `target` may go on: that disk is neither full nor to be evacuated. */
 function mayArrive(map: ClusterMap, target: DiskId, options: MoveOptions): boolean {
   return map.disks.get(target)?.state !== 'full' && reasonToLeave(map, target, options) === null;
 }
@@ -282,8 +283,9 @@ function planSpread(draft: MoveDraft, groups: readonly PlacementGroup[]): void {
   for (const group of groups) {
     if (!draft.hasCapacity('voluntary')) return;
     const promised = promisedNodesOf(map, group);
-    // Placement guarantees that a multi-zone group survives a zone loss, so skip it if no more is
-    // promised. A one-zone group must survive a node loss once its zone has a second node.
+    // `promised` counts the node losses to survive on top of losing one failure domain. A
+    // multi-zone group always meets 0. A one-zone group may not: when its zone gains a second node,
+    // its failure domain changes from a disk to a node.
     if (promised === 0 && group.zone === undefined) continue;
     const now = nodesBesideDomain(map, group.profile, group.slots, group.zone);
     if (now >= promised) continue;

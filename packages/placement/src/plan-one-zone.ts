@@ -19,7 +19,7 @@ import { reducedProfile } from './reduced-profile';
 import { TopologyCache } from './topology-cache';
 import { zoneConditionProblem } from './zone-condition';
 
-/** Minimum number of single-zone placement groups per disk, so that every disk is used. */
+/** Plan enough single-zone placement groups for a disk to be in this many, on average. */
 const SLOTS_PER_DISK_MIN = 2;
 
 const profiles = new TopologyCache<Profile | null>();
@@ -63,7 +63,7 @@ export function planOneZone(map: ClusterMap, options: GroupPlanOptions): GroupDr
 
 /**
  * Returns the placement groups left from when the cluster had one zone, to be closed for writes.
- * Returns none until a replicated (k = 1) multi-zone group can take over writes of any size (Z4).
+ * Returns none until a replicated multi-zone group is writable: that takes blobs of any size (Z4).
  */
 function outgrownGroups(map: ClusterMap): GroupDraft['seal'] {
   const active = [...map.groups.values()].filter(({ state }) => state === 'active');
@@ -80,7 +80,7 @@ export function isToBeEmptied({ zone, state, backfill }: PlacementGroup): boolea
   return zone !== undefined && state === 'sealed' && backfill === null;
 }
 
-/** True if a one-zone placement group due for evacuation has permanently lost more than m disks. */
+/** True if a one-zone placement group due for evacuation has lost too many disks to be decoded. */
 export function isLostInZone(map: ClusterMap, group: PlacementGroup): boolean {
   if (!isToBeEmptied(group)) return false;
   const kept = group.slots.filter((diskId) => !isGivenUp(map, diskId)).length;

@@ -23,7 +23,7 @@ export function reducedProfile(
   return profileForCounts({ nodes, disks: domains.map((each) => each.length) }, normal, kind);
 }
 
-/** Shrinks the erasure code `normal` to fit the node and disk counts of each failure domain. */
+/** Like `reducedProfile`, but takes only the number of nodes and disks in each failure domain. */
 export function profileForCounts(
   { nodes, disks }: { readonly nodes: readonly number[]; readonly disks: readonly number[] },
   normal: Profile,

@@ -21,10 +21,7 @@ export function isSameTopology(a: ClusterMap, b: ClusterMap): boolean {
   return isSameHardware(a, b) && a.groups === b.groups && a.usage === b.usage;
 }
 
-/**
- * Caches values computed from a cluster map until its topology changes. Every bucket change creates
- * a new map, and must not make all gateways revisit all placement groups.
- */
+/** Caches values computed from a cluster map, across map versions with the same topology. */
 export class TopologyCache<Value> {
   readonly #entries = new WeakMap<
     ClusterMap['groups'],

@@ -91,12 +91,12 @@ export function nodesBesideDomain(
   return Number.isFinite(fewest) ? fewest : -1;
 }
 
-/** Number of nodes that may be lost in addition to a zone, as the cluster promises. */
+/** How many node failures, on top of a lost zone, the cluster is configured to survive. */
 export function promisedNodes({ settings }: Pick<ClusterMap, 'settings'>): number {
   return settings.survive === 'zone+1' ? 1 : 0;
 }
 
-/** Node losses that a placement group must survive on top of a zone loss; 0 if it is one-zone. */
+/** Node losses to survive on top of a zone loss; 0 for a placement group within a single zone. */
 export function promisedNodesOf(
   map: Pick<ClusterMap, 'settings'>,
   { zone }: Pick<PlacementGroup, 'zone'>,

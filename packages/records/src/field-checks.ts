@@ -4,7 +4,7 @@ import type { Dictionary } from '@azimuth/common';
 
 const TEXT_LENGTH_MAX = 8_192;
 const NAME_LENGTH_MAX = 256;
-/** Most characters in a dictionary's names and values: twice what request headers can carry. */
+/** Most characters in a string map's names and values: twice what request headers can carry. */
 const DICTIONARY_LENGTH_MAX = 16_384;
 /** A loose bound that keeps metadata records small. S3's limit of ten tags is not enforced here. */
 const TAGS_MAX = 50;
@@ -46,7 +46,7 @@ export function isStringRecord(value: unknown): value is Dictionary {
   return length <= DICTIONARY_LENGTH_MAX;
 }
 
-/** True for the tags of an object: few and short. */
+/** True if `value` is a map of object tags within the limits on their number and length. */
 export function isTagRecord(value: unknown): boolean {
   if (!isDictionary(value)) return false;
   const tags = Object.entries(value);

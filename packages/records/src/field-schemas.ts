@@ -15,7 +15,7 @@ type DeepReadonly<Value> = Value extends Uint8Array
     ? { readonly [Field in keyof Value]: DeepReadonly<Value[Field]> }
     : Value;
 
-/** The `args` and the `result` of commands by name. Those that `Results` lacks return null. */
+/** Maps command names to `args` and `result` types. The result is null if not in `Results`. */
 export type Commands<Schemas extends Record<string, z.ZodType>, Results> = {
   readonly [Name in keyof Schemas]: {
     readonly args: Infer<Schemas[Name]>;

@@ -1,6 +1,6 @@
 /**
- * Returns the fields of a record that are not among `names`, also those that this code does not
- * know. They keep their order, because replicas must agree on the bytes.
+ * Returns a record's fields except `names`, including fields unknown to this release. Their order
+ * is kept, because all Raft replicas must serialize the record to the same bytes.
  */
 export function fieldsExcept(
   record: object,

@@ -83,7 +83,7 @@ export interface PendingCopy {
   readonly sinceMs: number;
 }
 
-/** Start of a list page: strictly after `key`, or after all keys that begin with it. */
+/** Start of a list page: after `key`, or with `isPrefix`, after all keys that begin with it. */
 export interface ListPosition {
   readonly key: string;
   readonly isPrefix: boolean;
@@ -151,12 +151,12 @@ export interface RootQueries {
       readonly after: string | null;
       readonly prefix: string;
       readonly limit: number;
-      /** Page size limit, as total length of the bucket configurations. Release 1.0 ignores it. */
+      /** Ends the page once its configurations total this many characters. Ignored by 1.0. */
       readonly lengthMax?: number;
     },
     { readonly buckets: readonly BucketRecord[]; readonly isTruncated: boolean }
   >;
-  /** The deleted buckets that a recovery window keeps; with `owner`, only those of this account. */
+  /** The deleted buckets that can still be undeleted; with `owner`, only those of this account. */
   readonly ListDeletedBuckets: Of<{ readonly owner?: string }, readonly DeletedBucket[]>;
   /**
    * How many ms each bucket, deleted or not, keeps its removed versions: 0 for an unknown bucket,
@@ -166,7 +166,7 @@ export interface RootQueries {
     { readonly bucketIds: readonly string[] },
     readonly (number | null)[]
   >;
-  /** Lists IAM records, except the secret access and token keys. Release 1.0 ignores `kind`. */
+  /** Lists IAM accounts, users, groups, roles and policies. Release 1.0 ignores `kind`. */
   readonly ListIdentities: Of<{ readonly kind?: IdentityEntry['kind'] }, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
   readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
@@ -185,12 +185,12 @@ export interface RootQueries {
     },
     { readonly checks: readonly GroupCheck[]; readonly verificationRequestedMs: number }
   >;
-  /** The running or the last scan of each bucket, for at most `SCANS_PER_QUERY_MAX` buckets. */
+  /** Each bucket's latest background scan for `purpose`. At most `SCANS_PER_QUERY_MAX` buckets. */
   readonly GetBucketScans: Of<
     { readonly bucketIds: readonly string[]; readonly purpose: BucketScan['purpose'] },
     readonly (BucketScan | null)[]
   >;
-  /** The running scans, at most `limit` of each account. The oldest progress comes first. */
+  /** The running bucket scans, at most `limit` per account, least recently checkpointed first. */
   readonly ListBucketScans: Of<
     { readonly limit: number; readonly purposes?: readonly string[] },
     readonly BucketScan[]
@@ -214,7 +214,10 @@ export interface IndexQueries {
    * short or empty page may be followed by more; its `next` is then the last key examined.
    */
   readonly ListObjectsAt: Of<ListQuery<ListPosition> & PointInTime, ListObjectsResult>;
-  /** Plans a page of a restore to time `toMs`. `rewindMs` is when it began; null for a preview. */
+  /**
+   * Plans one page of a rewind, which restores a bucket to its state at `toMs`. `rewindMs` is when
+   * the rewind was started; null for a preview.
+   */
   readonly PlanRewind: Of<
     {
       readonly bucketId: string;
@@ -258,7 +261,7 @@ export interface IndexQueries {
     { readonly bucketId: string; readonly keys: readonly string[] },
     readonly KeyState[]
   >;
-  /** Lists the keys from `fromKey` on that no longer sync from the import source, or failed to. */
+  /** Lists keys, from `fromKey` on, whose import failed or was stopped by a client's change. */
   readonly ListImportedKeys: Of<
     { readonly bucketId: string; readonly fromKey: string; readonly limit: number },
     readonly ImportedKey[]
@@ -320,7 +323,7 @@ export interface IndexQueries {
   >;
   /** The earliest creation time, from `fromMs` on, of a referenced blob; null when there is none. */
   readonly FirstBlobTime: Of<{ readonly fromMs: number }, number | null>;
-  /** Lists the versions that share the data `bodyId`. `kept`: deleted, but still recoverable. */
+  /** Lists a key's versions that share the same stored bytes. `kept`: deleted but restorable. */
   readonly ListBodyHolders: Of<
     ObjectAddress & { readonly bodyId: number },
     readonly (Pick<
@@ -330,7 +333,7 @@ export interface IndexQueries {
       readonly state: 'current' | 'noncurrent' | 'kept';
     })[]
   >;
-  /** Lists the outbox's pending work of one kind, oldest first, strictly after `afterId`. */
+  /** Lists queued background work of one kind, oldest first, strictly after `afterId`. */
   readonly ListOutbox: Of<
     { readonly kind: OutboxKind; readonly afterId: string | null; readonly limit: number },
     { readonly entries: readonly OutboxEntry[]; readonly isTruncated: boolean }
@@ -342,7 +345,7 @@ export interface IndexQueries {
     { readonly after: string | null; readonly limit: number } & EventLogFilter,
     readonly EventLogSummary[]
   >;
-  /** Events of a bucket in this group, from `position` on. */
+  /** Reads this index group's log of a bucket's object changes, from `position` on. */
   readonly ReadEvents: Of<
     { readonly bucketId: string; readonly position: number; readonly limit: number },
     readonly VersionEvent[]
@@ -362,9 +365,9 @@ export interface IndexQueries {
     readonly VersionAddress[]
   >;
   /**
-   * Returns the next object bodies to move out of the metadata store into blobs, oldest first.
-   * Skips at least the newest `keptBytes` of them. The responding node keeps the cursor, and resets
-   * it on `isRewound` or a restart. A page may be empty before the end.
+   * Returns the next inline object data to move from the metadata store into blobs, oldest first.
+   * At least the newest `keptBytes` stay inline. The responding node keeps the cursor, and resets
+   * it if `isRewound` is set or it restarts. Only `isAtEnd` marks the end, not an empty page.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },
@@ -399,8 +402,8 @@ export interface IndexQueries {
   >;
   readonly CloseScan: Of<{ readonly scanId: string }, null>;
   /**
-   * Counts a page of the versions and parts in an `OpenScan` snapshot. One of the pages also has
-   * the bucket's stored usage counters (`meter`), for comparison. Errors: NOT_FOUND.
+   * Counts the bytes and versions in one page of the read snapshot `scanId`. To check the total
+   * against, one page also returns the bucket's stored usage counters (`meter`). Errors: NOT_FOUND.
    */
   readonly CountScan: Of<
     { readonly scanId: string; readonly bucketId: string; readonly from: Uint8Array | null },
@@ -422,7 +425,7 @@ export interface IndexQueries {
 export type RootQueryName = keyof RootQueries;
 export type IndexQueryName = keyof IndexQueries;
 
-/** A cursor among one key's live and deleted versions. `serial` is null for a live one. */
+/** A cursor among a key's versions. `serial` is the log entry that deleted one; null if live. */
 export interface HistoryPosition {
   readonly key: string;
   readonly sequence: number;

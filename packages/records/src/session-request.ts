@@ -16,7 +16,7 @@ const count = z.number().min(0).max(Number.MAX_SAFE_INTEGER);
 const text = z.string().max(TEXT_LENGTH_MAX);
 const nodeIds = z.array(text).max(METADATA_NODES_MAX);
 const queryArguments: z.ZodType = z.looseObject({});
-/** Requests the log index of the command or query in the response, for consistency checkers. */
+/** If true, the response states the Raft log index at which the request ran. */
 const wantsIndex = z.boolean().optional();
 
 /** What an operator wants to change about the metadata nodes. */
@@ -26,7 +26,10 @@ const intent = z.discriminatedUnion('kind', [
     kind: z.literal('change'),
     add: z.array(z.object(metadataAddress.shape)).max(METADATA_NODES_MAX),
     remove: nodeIds,
-    /** Added nodes vote only in index groups. `if-wanted` skips them if the zone has enough. */
+    /**
+     * If set, the nodes in `add` vote only in the object index's Raft groups, not in the root
+     * group. With `if-wanted`, they are added only if their zone needs more such nodes.
+     */
     hosts: z.enum(['always', 'if-wanted']).optional(),
   }),
   // Allows or forbids Raft leadership for one node, or for all nodes of a zone.
@@ -93,14 +96,14 @@ const requestSchema = z.discriminatedUnion('kind', [
     group: text,
     name: text,
     args: queryArguments,
-    /** The requesting account, for round-robin among listings. Absent for internal work. */
+    /** The requesting account, so that listings are queued fairly. Absent for internal work. */
     sender: z.string().optional(),
-    /** Number of this index group's latest split that the client knows. Detects stale routing. */
+    /** The last split of this index group that the client knows of, to detect stale routing. */
     split: count.optional(),
     wantsIndex,
   }),
-  // Long poll on the root leader: returns when a change after `since` is applied, or after
-  // `waitMs`. Only some roles may request identities, because they contain secrets.
+  // Long poll on the root leader: returns once the cluster map is newer than version `since`, or
+  // after `waitMs`. Only some node roles may set `withIdentities`, as IAM records contain secrets.
   z.object({
     kind: z.literal('watch'),
     since: count,
@@ -110,7 +113,7 @@ const requestSchema = z.discriminatedUnion('kind', [
     takesSettings: z.boolean().optional(),
   }),
   z.object({ kind: z.literal('heartbeat'), heartbeat }),
-  // Looks up blob references in the node's own replica, without a quorum; see `BlobWitness`.
+  // Asks which of these blobs the node's own replica references. The read needs no quorum.
   z.object({ kind: z.literal('witness'), group: text, blobIds: z.array(hexId).max(1_000) }),
   z.object({ kind: z.literal('status') }),
   // Returns each Raft group's leader, as the node sees it. A gateway with S3 traffic sets `isBusy`,
@@ -152,7 +155,7 @@ export function decodeRequest(body: Buffer): SessionRequest {
   return request as SessionRequest;
 }
 
-/** Validates the envelope of a command or query by hand, which is faster than the zod schema. */
+/** A fast check for a well-formed command or query. If false, the slower zod schema decides. */
 function isCommonRequest(request: unknown): boolean {
   if (!isDictionary(request) || !isTextUpTo(request['group'], TEXT_LENGTH_MAX)) return false;
   const { kind, name, command, args } = request;

@@ -33,19 +33,19 @@ export type SessionResponse =
 type ResponseLogIndex = number | null;
 
 /**
- * One replica's report of which blobs it references. A blob must be committed within a time limit,
- * so one that is unreferenced and past that limit at `appliedMs` stays unreferenced. Do not rely on
- * a single replica: it may have silently lost the reference to bit rot.
+ * One metadata replica's report of which blobs it references, for garbage collection. A write can
+ * commit a blob only for a limited time after creating it. If that time was over at `appliedMs`, an
+ * unreferenced blob stays so. Ask several replicas: one may have lost a reference to bit rot.
  */
 export interface BlobWitness {
   readonly nodeId: string;
-  /** Time of the replica's last applied entry, minus forward clock jumps that may be errors. */
+  /** Timestamp of the replica's last applied entry. Unconfirmed clock jumps do not advance it. */
   readonly appliedMs: number;
   /** Whether the replica has a reference to each blob, in request order. */
   readonly isReferenced: readonly boolean[];
 }
 
-/** Which blobs each reachable replica references. `nodeCount` includes unreachable replicas. */
+/** Each reachable metadata replica's report of blobs in use. `nodeCount` counts all replicas. */
 export interface BlobWitnesses {
   readonly nodeCount: number;
   readonly witnesses: readonly BlobWitness[];
@@ -56,7 +56,7 @@ export interface HeartbeatResult {
   readonly isRegistered: boolean;
   /** The current metadata nodes. Absent when a new leader does not know them yet. */
   readonly metadataNodes?: readonly MetadataNodeEntry[];
-  /** The root leader's latest log position and epoch, for rollback detection. */
+  /** The Raft leader's log position, used to detect metadata restored to an older state. */
   readonly history?: History;
 }
 
@@ -88,7 +88,7 @@ export interface ClusterMapDocument {
   /** The metadata nodes. Always the complete list, even in a delta. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly intents: readonly Intent[];
-  /** Whether the region is active or passive, even if unchanged. Null (never set) means active. */
+  /** Whether the region accepts client writes; null means yes. Sent even in delta updates. */
   readonly regionState: RegionState | null;
   /** Bytes used per disk and placement group. Absent before the first report, or if unchanged. */
   readonly usage?: UsageReport;
@@ -126,7 +126,7 @@ export interface ReplicaIntegrity {
   readonly hasRottenFile?: boolean;
   /** Version of the state machine code. Replicas' hashes are comparable only if it is equal. */
   readonly applyVersion: number;
-  /** Hashes chained over the applied changes. The last one is at the applied index. */
+  /** The running hash of all applied changes, at recent log indexes up to the applied index. */
   readonly digests: readonly StateMark[];
   /** Hashes of the whole state, each computed by reading every stored record. */
   readonly stateScans: readonly StateMark[];
@@ -141,7 +141,7 @@ export function isSound({ isDamaged, hasRottenFile }: ReplicaIntegrity): boolean
 export interface FailedEntry {
   readonly index: number;
   readonly term: number;
-  /** Text for operators that names the entry's command and the object that it concerns. */
+  /** Names the failed log entry's command and the object that it concerns, for operators. */
   readonly command: string;
   readonly error: string;
 }
@@ -151,10 +151,10 @@ export interface MetadataFinding {
   /** The affected Raft group; null for data that all groups share. */
   readonly group: string | null;
   readonly problem: 'log' | 'votes' | 'snapshot' | 'state' | 'replica';
-  /** `local`: rebuilt from other data of this node. `peers`: restored from the leader. */
+  /** Where the damaged data is rebuilt from: this node's other files, or the Raft leader. */
   readonly remedy: 'local' | 'peers';
   readonly foundMs: number;
-  /** True if the state machine is rebuilt after repeated crashes, with no corruption found. */
+  /** True if the rebuild was triggered by repeated crashes, not by detected corruption. */
   readonly isPrecaution?: boolean;
 }
 
@@ -180,11 +180,11 @@ export interface StorageSighting extends NodeHeartbeat {
 }
 
 interface SlotsStatus {
-  /** The number of index groups right after this one's last split; 0 if it was never in a split. */
+  /** How many index groups existed just after this group's last split; 0 if it was in none. */
   readonly split: number;
   /** True until the index group has deleted the records that its last split moved away. */
   readonly isSweeping: boolean;
-  /** Number of versions and delete markers stored, even if another index group now owns them. */
+  /** Versions and delete markers in this index group, including leftovers of a group split. */
   readonly versions: number;
   /** Size of the index group's newest snapshot. */
   readonly sizeBytes: number;
@@ -212,7 +212,7 @@ export interface MetadataStatus {
   /** The metadata nodes according to this replica of `root`, which may be stale. */
   readonly metadataNodes: readonly MetadataNodeEntry[];
   readonly volume: VolumeStatus;
-  /** True if the node stopped serving: its Raft log lacks a position saved on its storage disks. */
+  /** True if the node stopped serving because its Raft log was replaced by an older copy. */
   readonly isOlderThanDisks?: boolean;
   /** Clock skew and jumps. Absent until a majority has reported its time, and in release 1.0. */
   readonly clock?: ClockStatus | undefined;

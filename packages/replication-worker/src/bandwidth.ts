@@ -3,7 +3,6 @@ import type { Clock } from '@azimuth/common';
 
 const DAY_MINUTES = 24 * 60;
 
-/** A daily time window with its own replication bandwidth limit. */
 export interface BandwidthPeriod {
   /** Minutes since midnight, UTC. A period may go over midnight. */
   readonly fromMinute: number;

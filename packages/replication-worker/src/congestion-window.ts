@@ -25,7 +25,7 @@ export class CongestionWindow {
     return this.#size;
   }
 
-  /** How often the window was halved. Read it before a request, to pass to `fail` if that fails. */
+  /** Halvings of the window so far. Lets `fail` halve it only once for concurrent failures. */
   get round(): number {
     return this.#round;
   }

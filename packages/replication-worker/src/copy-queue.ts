@@ -68,7 +68,7 @@ export class CopyQueue {
     return (this.#groups.get(group)?.events.length ?? 0) < this.#eventsMax;
   }
 
-  /** Takes the next events of an index group. */
+  /** Queues the versions that an index group's next events require to be replicated. */
   add(group: string, events: readonly VersionEvent[]): void {
     const open = this.#groups.get(group) ?? { events: [], done: new Set(), next: 0 };
     this.#groups.set(group, open);
@@ -113,7 +113,7 @@ export class CopyQueue {
     this.#ready.push(task as OpenTask);
   }
 
-  /** Every event of the index group before this position is handled; null before the first event. */
+  /** The position of the first unhandled event in `group`'s event log; null before any event. */
   position(group: string): number | null {
     const open = this.#groups.get(group);
     return open === undefined ? null : (open.events[0]?.position ?? open.next);

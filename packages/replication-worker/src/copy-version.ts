@@ -34,7 +34,7 @@ export interface CopyContext {
   readonly contentOf: (version: Omit<ContentRequest, 'bucket'>) => Promise<VersionContent>;
   /** Memory for the bytes that come from storage nodes. */
   readonly memory: FairSemaphore;
-  /** All writes before `completeMs` are replicated. Claims made before `revokedMs` are void. */
+  /** Returns the replication progress that is reported to the destination with each copy. */
   readonly recoveryPoint: () => Pick<SentHead, 'completeMs' | 'revokedMs'>;
   readonly signal: AbortSignal;
 }
@@ -83,7 +83,8 @@ export async function copyVersion(
     const { reason } = error;
     await recordState(context, task, head, { rule, status: 'FAILED', reason });
     await restoreNewest(context, task).catch((next: unknown) => {
-      // On the last try, ignore a permanent error, or this key would stall replication (S4).
+      // If `restoreNewest` fails permanently on this copy's last attempt, ignore that. Otherwise
+      // the version would stay in the replication queue and block the others (S4).
       if (!isLastTry || !(next instanceof DestinationError) || next.scope === 'temporary')
         throw next;
     });
@@ -98,8 +99,8 @@ export async function copyVersion(
 }
 
 /**
- * True if the destination stored the copy safely. Version id `null` is unsafe, as the key's next
- * write overwrites it, but is tolerated for empty, unlocked objects such as folder markers (R-26).
+ * True if the copy counts as replicated (R-26). If the destination gave it the version id `null`,
+ * the key's next write overwrites it. We accept that only if there is no data or lock to lose.
  */
 function isKept(head: VersionHead, copyId: string | null): boolean {
   return copyId !== 'null' || (head.sizeBytes === 0 && !hasLock(head));
@@ -128,8 +129,8 @@ export async function markOverdue(context: CopyContext, task: CopyTask): Promise
 }
 
 /**
- * Returns the task's version if it still needs a copy, else null. A FAILED version still needs one:
- * with its task still queued, it failed only because the destination was rejecting all copies.
+ * Returns the task's version if it still needs a copy, else null. That includes a FAILED version:
+ * those that fail because the destination rejects all copies stay queued until it is fixed.
  */
 async function findOpenVersion(context: CopyContext, task: CopyTask): Promise<OpenVersion | null> {
   return asOpen(context, await findVersion(context, task));
@@ -141,7 +142,7 @@ async function findVersion(
 ): Promise<Omit<OpenVersion, 'state'> | null> {
   const query = { bucketId, key, versionId, withBody: true };
   const found = await metadata.queryIndex(group, 'GetVersion', query, { signal });
-  // A later version can reuse the version id `null`, and has its own event.
+  // Ignore a newer version that reuses the id `null`: a separate task replicates it.
   return found?.head.sequence === sequence ? found : null;
 }
 
@@ -155,9 +156,9 @@ function asOpen(
 }
 
 /**
- * Sends a version to a destination where the last arrival becomes current (R-24). A newer version
- * that is already there must then be resent, so that one is marked PENDING first, in case we crash.
- * Returns the copy's version id if the copy is now current there.
+ * Sends a version to a destination where the last arrival becomes current (R-24). This would hide a
+ * newer version that is already there. So the newer one is first marked PENDING, which gets it
+ * resent even if we crash. Returns the copy's version id if the copy is now current there.
  */
 async function sendInOrder(
   context: CopyContext,
@@ -180,14 +181,15 @@ async function sendInOrder(
   const copyId = await send(context, version);
   // If another worker sent a newer version meanwhile, ours now hides it, so resend the newer one.
   await requestAgain(context, task, await findNewerCopy(context, task, head));
-  // If this version was sent before, also update the tags, ACL and lock of those duplicates.
+  // Earlier attempts may have left copies at the destination. Update their tags, ACL and lock too.
   if (newer === null) await sendChange(context, version);
   return copyId;
 }
 
 /**
- * True if the key has a newer version that is archived, and so cannot be sent. A destination that
- * orders versions by arrival would then serve this outdated version as current (R-24).
+ * True if the key has a newer version that cannot be replicated, as it is in an archive class such
+ * as GLACIER. If we sent the older `head`, a destination that orders versions by arrival would
+ * serve it as current (R-24).
  */
 async function isBelowArchive(
   { metadata, bucketId, name, signal }: CopyContext,
@@ -196,17 +198,19 @@ async function isBelowArchive(
   newer: CopiedVersion | null,
 ): Promise<boolean> {
   if (newer !== null && needsRestore(newer.head)) return true;
-  // Check further only for a version that is first copied later than at its creation.
+  // Look up the key's newest version only if `head` is an older object that was never copied.
   if (isNew || head.isDeleteMarker || state.copyIds !== undefined) return false;
   const query = { bucketId, key, versionId: null, withBody: false };
   const newest = (await metadata.queryIndex(group, 'GetVersion', query, { signal }))?.head;
-  // No rule replicates an archived version, even while it is restored (R-7).
+  // An archived version with no replication status for this destination (`name`) will not be copied
+  // there, even while RestoreObject makes it readable (R-7).
   return newest !== undefined && isArchived(newest) && !lookUp(newest.replication, name);
 }
 
 /**
- * Requeues a key's newest replicated version, as a deleted or failed one may leave an older one
- * current at the destination (R-24). Returns where to resume searching for it; null if done.
+ * Queues a key's newest replicated version to be sent again. A third-party store makes the last
+ * copy that it received current, which may be an older version (R-24). Returns where to resume an
+ * unfinished search for the newest version; null if done.
  */
 async function restoreNewest(
   context: CopyContext,
@@ -220,8 +224,9 @@ async function restoreNewest(
 }
 
 /**
- * After a version is deleted, requeues the key's newest replicated version so that it is current at
- * the destination. If finding it takes too many pages, throws a temporary error; the retry resumes.
+ * After a version is deleted, resends the key's newest replicated version to make it current at the
+ * destination. Each call searches a limited number of the key's versions for it. If more remain, it
+ * throws a temporary error, and the task's retry continues the search.
  */
 async function restoreAfterDeletion(context: CopyContext, task: CopyTask): Promise<void> {
   const next = await restoreNewest(context, task, unfinishedSearches.get(task));
@@ -245,7 +250,7 @@ async function findNewerCopy(
   return found;
 }
 
-/** Marks `version` PENDING, so that it is replicated again after `task` has finished (Q1). */
+/** Marks `version` PENDING, which queues it for replication again, behind the running `task`. */
 async function requestAgain(
   context: CopyContext,
   task: CopyTask,
@@ -256,8 +261,8 @@ async function requestAgain(
 }
 
 /**
- * Sends changed tags, ACL and lock, which resending an existing version would not update. Returns
- * false when the version has no change, or is not at the destination.
+ * Updates the tags, ACL and lock of an existing replica. Copying the version again would not do so.
+ * Returns false if they never changed, or the destination lacks the version.
  */
 async function sendChange(context: CopyContext, version: OpenVersion): Promise<boolean> {
   const { head, state } = version;
@@ -282,7 +287,7 @@ function sentHead({ rules, recoveryPoint }: CopyContext, { head, state }: OpenVe
   };
 }
 
-/** Sends a version or delete marker. Returns a version's new id if the destination assigns one. */
+/** Sends a version or delete marker. Returns the version id that the destination chose, if any. */
 async function send(context: CopyContext, version: OpenVersion): Promise<string | null> {
   const { destination, contentOf, memory, owner, signal } = context;
   const { head, body, state } = version;
@@ -291,7 +296,8 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     await destination.putMarker(sent, signal);
     return null;
   }
-  // Never send the data of a version that is itself a replica, only its attribute changes (R-9).
+  // For a version that is itself a replica, only attribute changes are replicated, never the data
+  // (R-9). So fail if the destination does not have it already.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // R-7: nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

@@ -69,7 +69,7 @@ export async function runReplication(
           if (bucket === null) throw new StoreError('BUCKET_NOT_FOUND', { name });
           return openContent({ ...version, bucket }, { dataPath, keys, mayDecrypt, bandwidth });
         },
-        // Limit copies to the data path's read budget, which is half of `bodyMemoryBytes`.
+        // Reads get half of `bodyMemoryBytes`. An account may take 3/4 of what others leave free.
         memory: new FairSemaphore({ permits: config.bodyMemoryBytes / 2, share: 3 / 4 }),
         copies: new FairSemaphore({ permits: DESTINATIONS_AT_FULL_SPEED * copiesMax }),
         copiesMax,

@@ -27,7 +27,7 @@ export interface CopiedVersion {
 
 interface SearchResult {
   readonly found: CopiedVersion | null;
-  /** Where to resume if the search hit its page limit; null when it is complete. */
+  /** Where to continue listing the key's versions; null if `found` is the final result. */
   readonly next: VersionPosition | null;
 }
 
@@ -46,7 +46,6 @@ export async function searchNewestCopy(
     const limit = after === null ? FIRST_PAGE_VERSIONS : PAGE_VERSIONS;
     const query = { bucketId, prefix: key, delimiter: '', after, limit, withHeads: true };
     const page = await metadata.queryIndex(group, 'ListVersions', query, { signal });
-    // A prefix listing returns the exact key's versions first, then those of longer keys.
     const heads = page.entries.flatMap(({ head }) =>
       head?.key === key && head.sequence > from.sequence ? [head] : [],
     );
@@ -74,7 +73,8 @@ async function firstCopy(
     failed.push({ head, state });
   }
   if (failed.length === 0) return copied;
-  // The destination may have a FAILED version: perhaps just a later metadata update failed.
+  // A version whose replication status is FAILED may still be current at the destination, if its
+  // data arrived and only a later metadata update failed. So ask the destination.
   const onTop = await destination.findOnTop?.(
     failed.map(({ head }) => head),
     signal,

@@ -37,7 +37,7 @@ const HORIZON_CHECK_MS = 30_000;
 export interface StreamSource {
   readonly bucket: string;
   readonly bucketId: string;
-  /** The bucket's owner account. All its streams get one fair share of the replication worker. */
+  /** The bucket's owner account. The replication worker shares its capacity fairly among owners. */
   readonly owner: string;
   /** Name of the destination bucket. */
   readonly name: string;
@@ -47,7 +47,7 @@ export interface StreamSource {
 export interface StreamContext {
   readonly metadata: MetadataClient;
   readonly indexGroups: readonly string[];
-  /** The event log watch of each index group whose keys this process replicates. */
+  /** A poller for new object events in each index group whose keys this process replicates. */
   readonly logs: ReadonlyMap<string, EventLogWatch>;
   readonly contentOf: (
     bucket: string,
@@ -75,7 +75,7 @@ export interface StreamContext {
  *    They stay queued, and are copied when the destination accepts copies again.
  * S4 A version that the fixed destination still rejects leaves the queue as FAILED, so that it does
  *    not block the others.
- * S5 Versions rejected as dated ahead of the destination's clock are retried once it accepts them.
+ * S5 If the destination rejects a version as future-dated, it is retried once that date is allowed.
  */
 export class ReplicationStream {
   readonly #source: StreamSource;
@@ -92,8 +92,8 @@ export class ReplicationStream {
   readonly #queueShrunk = new Wakeup();
   readonly #running = new Set<Promise<void>>();
   /**
-   * Copies rejected once, which we blamed on the destination bucket. If one is rejected again after
-   * the bucket works, that version alone fails (S4).
+   * Copies that failed with an error that seemed to affect the whole destination bucket. If one
+   * fails again once the bucket is healthy, we give up on it, so it cannot block the others (S4).
    */
   readonly #refused = new WeakSet<CopyTask>();
   /** Number of running backoff timers. No copy starts until all of them have fired (S2). */
@@ -104,7 +104,7 @@ export class ReplicationStream {
   #parked: CopyTask[] = [];
   /** Number of health checks of the destination since a version was last copied to it. */
   #probes = 0;
-  /** Checkpoint state. `outdated`: the queue has changed since the last checkpoint began. */
+  /** Whether our replication progress is saved, being saved, or has changed since a save began. */
   #progress: 'stored' | 'storing' | 'outdated' = 'stored';
   #completeMs = 0;
   #revokedMs = 0;
@@ -186,7 +186,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Opens each index group's cursor. One without a quorum is left for `#follow` to open. */
+  /** Opens a cursor on each index group's event log. Groups without a quorum are retried later. */
   async #openCursors(): Promise<void> {
     for (const group of this.#context.logs.keys()) {
       await this.#openCursor(group).catch((error: unknown) => {
@@ -240,7 +240,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Periodically marks overdue copies (R-14), because in an outage most are never attempted. */
+  /** Flags queued copies that are overdue (R-14), even if an outage prevents any attempt. */
   async #watchThreshold(): Promise<void> {
     while (!this.#signal.aborted) {
       for (const task of this.#queue.tasks()) await this.#retry(() => this.#checkThreshold(task));
@@ -248,7 +248,7 @@ export class ReplicationStream {
     }
   }
 
-  /** Periodically retries versions rejected for being ahead of the destination's clock (S5). */
+  /** Periodically retries versions whose timestamps the destination rejected as future (S5). */
   async #watchHorizon(): Promise<void> {
     let handled = -1;
     while (!this.#signal.aborted) {
@@ -305,7 +305,7 @@ export class ReplicationStream {
       if (error instanceof DestinationError && error.scope === 'bucket') {
         this.#refused.add(task);
         this.#stopAt(error.reason);
-        // Replication is now stopped, so the requeued task will only mark its version as FAILED.
+        // Requeue the task. After `#stopAt`, it will mark its version FAILED instead of copying.
         this.#queue.postpone(task);
         this.#queue.resume(task);
       } else {
@@ -338,7 +338,7 @@ export class ReplicationStream {
     this.#storeSoon();
   }
 
-  /** Marks a version FAILED, and holds its task until the destination is fixed (invariant S3). */
+  /** Marks a version FAILED, but keeps its task to retry once the destination accepts copies. */
   async #park(task: CopyTask, reason: string): Promise<void> {
     await markFailed(this.#copying, task, reason);
     this.#queue.postpone(task);
@@ -347,8 +347,9 @@ export class ReplicationStream {
   }
 
   /**
-   * Reruns these keys' tasks, although the destination is still broken. A retry request resets a
-   * version's status from FAILED to PENDING, which would hide the failure until the task runs.
+   * Reruns these keys' copy tasks that are waiting (parked) for a broken destination. The event may
+   * be a retry request, which resets a version from FAILED to PENDING. Unless its task runs and
+   * fails again, that status would hide the failure.
    */
   #unpark(events: readonly { readonly key: string }[]): void {
     if (this.#parked.length === 0) return;
@@ -423,8 +424,7 @@ export class ReplicationStream {
     this.#progress = 'outdated';
     if (!isIdle) return;
     this.#storeUntilCurrent().catch((error: unknown) => {
-      // NOT_FOUND: our event log subscription was removed. The loop that reads events sees that
-      // too.
+      // NOT_FOUND means that our event subscription was removed. Leave that to the read loop.
       if (!hasCode(error, 'NOT_FOUND')) throw error;
     });
   }
@@ -443,8 +443,9 @@ export class ReplicationStream {
   }
 
   /**
-   * Returns the time before which all writes have reached the destination. Each replication request
-   * carries it. The destination rejects requests with a future time, so such a time is reset to 0.
+   * Returns the time before which all writes have reached the destination, to send with each
+   * replication request. A backward clock step can leave it in the future, which the destination
+   * would reject, so it is then reset to 0 (unknown).
    */
   #recoveryPoint(): ReturnType<CopyContext['recoveryPoint']> {
     const nowMs = Math.floor(this.#context.clock.wallMs());
@@ -455,7 +456,8 @@ export class ReplicationStream {
 
   async #advanceRecoveryPoint(): Promise<void> {
     const { metadata, indexGroups, clock } = this.#context;
-    // Poll less often the more workers share the stream, because each queries all index groups.
+    // Reading the backlog queries all index groups. To bound the total load, a worker that
+    // replicates only a fraction (`#share`) of them reads it less often.
     if (clock.monotonicMs() < this.#nextBacklogMs) return;
     this.#nextBacklogMs = clock.monotonicMs() + PROGRESS_MS / this.#share - PROGRESS_MS;
     const bucket = { ...this.#source, indexGroups };
@@ -466,8 +468,9 @@ export class ReplicationStream {
   }
 
   /**
-   * Reads when we last began to resend versions that the destination had lost. This time is sent
-   * with each version, to revoke our earlier claims of how far replication was complete.
+   * Sets `#revokedMs` to when we last began to resend versions that the destination had lost. We
+   * regularly tell the destination up to what time it has all versions. Sending `#revokedMs` too
+   * tells it to distrust such reports from before the loss was found.
    */
   async #noteRepair(): Promise<void> {
     const query = { bucketId: this.#source.bucketId, purpose: 'replication-repair' } as const;
@@ -475,7 +478,7 @@ export class ReplicationStream {
     this.#revokedMs = Math.max(this.#revokedMs, repair?.startedMs ?? 0);
   }
 
-  /** Checkpoints each index group's position. One that fails does not block the others. */
+  /** Saves how far each index group's event log is replicated. Tries all, even if one fails. */
   async #storeProgress(options: CallOptions): Promise<void> {
     const stores = [...this.#cursors].map(async ([group, cursor]) => {
       const position = this.#queue.position(group);

@@ -34,7 +34,6 @@ export interface WorkerContext
 interface RunningStream {
   readonly wanted: WantedStream;
   readonly stream: ReplicationStream;
-  /** The event log watchers, one per index group, with which `stream` was started. */
   readonly logs: StreamContext['logs'];
   readonly groups: readonly string[];
 }
@@ -44,9 +43,9 @@ export class ReplicationWorker {
   readonly #context: WorkerContext;
   readonly #signal: AbortSignal;
   #logs: ReadonlyMap<string, EventLogWatch> = new Map();
-  /** The running streams by id. A closed stream stays here until it has stopped. */
+  /** The bucket replication streams that are running or still shutting down, by id. */
   readonly #running = new Map<string, RunningStream>();
-  /** Streams whose configuration has changed since they began. */
+  /** Ids of replication streams whose rules or target changed. They retry failed versions once. */
   readonly #changed = new Set<string>();
   readonly #wanted: () => ReadonlyMap<string, WantedStream>;
 
@@ -128,7 +127,7 @@ export class ReplicationWorker {
     );
   }
 
-  /** Stops outdated bucket replication streams, and lists those that this worker should run. */
+  /** Lists this worker's replication streams, and stops removed, changed or reassigned ones. */
   #streams(share: WorkShare): readonly Partition[] {
     this.#watchLogs();
     const wanted = this.#wanted();
@@ -152,7 +151,7 @@ export class ReplicationWorker {
   /** Maps a replication stream to the index groups whose changes this worker copies for it. */
   #ownedGroups(share: WorkShare): (stream: WantedStream) => readonly string[] {
     const all = [...this.#logs.keys()];
-    // With one index group, divide the work as release 1.0.0 does, so old and new workers agree.
+    // With one index group, assign by stream id as release 1.0.0 does, so mixed releases agree.
     if (all.length === 1) return ({ id }) => (share.owns(id) ? all : []);
     const lanes = new Map<number, readonly string[]>();
     return ({ hash }) => {

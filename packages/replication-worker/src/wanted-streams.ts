@@ -9,7 +9,7 @@ import type { StreamSource } from './replication-stream';
 export interface WantedStream {
   /** The stream's id: `BUCKETID/DESTINATION`. */
   readonly id: string;
-  /** A hash of the id, from 0 to 255. */
+  /** A hash of `id`, from 0 to 255, that spreads replication streams over the workers. */
   readonly hash: number;
   readonly source: StreamSource;
   /** The destination's endpoint and credentials; null when none are set. */
@@ -20,7 +20,7 @@ export interface WantedStream {
 
 const computed = new WeakMap<BucketRecord, readonly WantedStream[]>();
 
-/** One stream for each destination in the replication rules of the bucket. */
+/** Returns the replication tasks that should run for a bucket: one per destination bucket. */
 export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
   if (record.configurations['replication'] === undefined) return [];
   const known = computed.get(record);

@@ -1,11 +1,7 @@
 import { formatAddress, parseAddress, required } from '@azimuth/common';
 import type { HostPort } from '@azimuth/common';
 
-/**
- * Maps the `host:port` in the cluster map to the `host:port` to connect to. For nodes that reach
- * others at a different address, for example behind NAT or through the links of a development
- * cluster. Certificates are checked as usual, so the node at that address must be the expected one.
- */
+/** Maps a node's advertised `host:port` to the `host:port` to dial, as needed behind NAT. */
 export type AddressMap = Readonly<Record<string, string>>;
 
 /** The address to connect to for `address`. Returns `address` when the map has no entry for it. */

@@ -84,7 +84,7 @@ export function identityOfCertificate(certificate: Certificate): PeerIdentity | 
 export interface ExpectedPeer {
   readonly clusterId: string;
   readonly expectedRole: Role;
-  /** Requires this node id, if the caller knows it. */
+  /** The node id that the peer's certificate must name. If absent, any id is accepted. */
   readonly expectedNodeId?: string | undefined;
 }
 

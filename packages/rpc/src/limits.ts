@@ -2,7 +2,7 @@
 /** Size limit of a message in either direction. Batches (`FRAMES_BYTES_MAX`) stay well below. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Initial timeout of a TLS handshake, which a frozen peer would never complete. */
+/** Timeout of a TLS handshake. A client that reconnects doubles it each time it expires. */
 export const CONNECT_TIMEOUT_MS = 2_000;
 
 /**

@@ -7,7 +7,7 @@ import type { HostPort, NetworkContext } from '@azimuth/common';
  */
 export type PortState = 'responds' | 'refuses' | 'silent';
 
-/** A probe's timeout is this many consecutive timers, so one local stall cannot use it all up. */
+/** The timeout is split into this many timers, so a pause of our own process expires only one. */
 const WAIT_STEPS = 5;
 
 /**

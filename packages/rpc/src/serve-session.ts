@@ -75,7 +75,7 @@ export function serveSession(
   };
 }
 
-/** Returns the bytes with which the caller has opened the session; null without any. */
+/** Returns the binary header that the client sent when it opened the stream; null if absent. */
 export function prefaceOf(call: ServerCall<Frames>): Buffer | null {
   const preface = call.headers[PREFACE_HEADER];
   return Buffer.isBuffer(preface) ? preface : null;

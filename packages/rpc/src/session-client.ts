@@ -14,7 +14,7 @@ const IN_FLIGHT_CALLS_MAX = 8_192;
 const IN_FLIGHT_BYTES_MAX = 64 * 1024 * 1024;
 const RECONNECT_BACKOFF = { baseMs: 100, maxMs: 1_000 };
 const RECONNECT_DELAY_MS_MIN = 20;
-/** Idle timeout of a connection, and the interval of the channel's own keepalive pings. */
+/** A connection closes after this long without calls. Also the gRPC keepalive interval. */
 const IDLE_MS = 30_000;
 /** A response that is this late makes the client ping the peer (C5). */
 const OVERDUE_MS = 200;
@@ -26,7 +26,7 @@ const PING = { id: PING_ID, body: Buffer.alloc(0) };
 export const PREFACE_HEADER = 'azimuth-preface-bin';
 
 export interface SessionClientOptions {
-  /** Returns a few bytes that open each stream. The server reads them with `prefaceOf`. */
+  /** Returns opaque bytes to send as a header of each new gRPC stream. */
   readonly preface?: () => Buffer;
   readonly clock: Clock;
   readonly random: Random;
@@ -104,9 +104,10 @@ export class SessionClient {
   }
 
   /**
-   * Sends `body` and resolves with the response. See C1 to C4 for the errors.
+   * Sends `body` and resolves with the response.
    *
    * @param waitMs how long the server may hold the response back, as part of `timeoutMs`
+   * @throws StoreError UNAVAILABLE, TIMEOUT, OVERLOADED, CANCELLED (see C1 to C4 on the class)
    */
   call(body: Buffer, timeoutMs: number, waitMs = 0): Promise<Buffer> {
     const refusal = this.#refusal(body.length);

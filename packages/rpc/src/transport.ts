@@ -50,7 +50,7 @@ export interface ChannelOptions extends HostPort {
   readonly checkPeer: (certificate: Certificate) => Error | undefined;
   /** The time between keepalive pings while a call is open. */
   readonly pingIntervalMs: number;
-  /** The previous channel's TLS handshake timeout, which doubles on expiry and must not reset. */
+  /** The TLS handshake timer of the channel being replaced, so that its backoff carries over. */
   readonly handshakeTimer?: HandshakeTimer;
 }
 
@@ -85,7 +85,7 @@ export interface CallStatus {
 }
 
 export interface MessageWriter<Message> {
-  /** Sends a message. The next one must wait for `onWritten`, which a failed call may never run. */
+  /** Sends a message. Await `onWritten` before the next. A failed RPC may never call it. */
   write(message: Message, onWritten?: () => void): void;
 }
 

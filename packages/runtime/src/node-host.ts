@@ -25,7 +25,7 @@ export interface NodeHost {
         readonly isReservedPath: (path: string) => boolean;
       }
     | undefined;
-  /** True while this process is starting other nodes, and so would keep requests waiting. */
+  /** True while this process is still starting its other roles, which would delay requests. */
   readonly isBusy?: () => boolean;
   /** Present when the node runs in one of a server's worker processes. */
   readonly worker?: { readonly siblings: Siblings; readonly listen: Listen } | undefined;

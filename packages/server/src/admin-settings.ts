@@ -35,7 +35,7 @@ const identitySchema = z.object({
   region: z.string().optional(),
 });
 
-/** Credentials and addresses to administer a cluster. `rootKey` is unverified and can be wrong. */
+/** Credentials and addresses to administer a cluster. `rootKey` may not match the cluster's. */
 export interface AdminSettings extends Pick<KnownCluster, 'clusterId' | 'metadataPeers'> {
   readonly tls: TlsMaterial;
   readonly region?: string | undefined;
@@ -103,7 +103,7 @@ export function readAdminSettings(sources: ConfigSources, host: Host): AdminSett
   throw new StoreError('NOT_FOUND', { reason: 'no server has a cluster in this data directory' });
 }
 
-/** Returns a warning if all disks of the server in `data` were restored from old copies. */
+/** Returns a warning if all of a server's disks were rolled back. `data` is its data directory. */
 export function serverFaultsOf(files: FileSystem, data: string): string[] {
   if (readState(files, data)?.hasOldDisks !== true) return [];
   return [
@@ -122,7 +122,7 @@ export function isReservedPath(files: FileSystem, data: string, path: string): b
   return RESERVED_NAME.test(firstName(data)) || disks.some((disk) => firstName(disk.path) !== '..');
 }
 
-/** Returns a node's TLS credentials, and the server checks that its admin API uses. */
+/** Returns a node's TLS credentials, plus admin API callbacks that inspect its data directory. */
 export function hostIdentitiesOf(
   files: FileSystem,
   { tls, adminTls, data }: NodeIdentity,
@@ -146,16 +146,16 @@ export function clusterSecretOf(sources: ConfigSources, host: Host): string {
 
 type RootCredentials = Pick<ClusterKeys, 'accessKey' | 'secretKey'> & { readonly region: string };
 
-/** Derives the root credentials from the settings, without checking that the gateway uses them. */
+/** The root credentials in the current settings. The gateway may have started with others. */
 export function rootCredentialsOf(sources: ConfigSources, host: Host): RootCredentials {
   const config = parseServerConfig(sources, host);
   return credentialsOf(host.files, config, requireKeys(host.files, config));
 }
 
 /**
- * Returns the root credentials with which the gateway of the server has last started.
+ * Returns the configured root credentials, after checking that the gateway last started with them.
  *
- * @throws StoreError as `adminSettingsOf`; INVALID_ARGUMENT when the settings give other ones
+ * @throws StoreError INVALID_ARGUMENT if it did not; the errors of `adminSettingsOf`
  */
 export function provenCredentialsOf(sources: ConfigSources, host: Host): RootCredentials {
   const config = parseServerConfig(sources, host);

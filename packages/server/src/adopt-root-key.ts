@@ -5,13 +5,14 @@ import { hashOfRootKey } from './server-state';
 const POLL_MS = 50;
 
 /**
- * Records the root key's hash, and encrypts the stored cluster secret with that key. Waits until
- * the server is ready first, so that a failed startup with a wrong key overwrites neither.
+ * Stores the root encryption key's hash in the data directory, and encrypts the cluster secret
+ * there with that key. Waits until the server is ready, so a wrong key never replaces the right
+ * one.
  */
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;
   while (nodes.whyNotReady() !== null) {
-    // Abort only while waiting: a server that became ready must always record its root key.
+    // Check `signal` only in this loop: once the server is ready, the key's hash must be saved.
     if (signal.aborted) return;
     await clock.sleep(POLL_MS, signal).catch(() => undefined);
   }

@@ -16,14 +16,14 @@ import { serverConfigSchema } from './server-config';
 import type { ServerConfig } from './server-config';
 
 const FILE = 'cluster-secret';
-/** Prefix of an encrypted cluster secret. One ciphertext per root key follows, colon-separated. */
+/** Prefix that marks the content of the cluster secret's file as encrypted. */
 const ENCRYPTED_PREFIX = 'sealed:';
 
 /** The keys that all servers of a cluster share. They derive them from the cluster secret. */
 export interface ClusterKeys {
   /** Private keys of the trusted certificate authorities. The first one signs. */
   readonly authoritySeeds: readonly Buffer[];
-  /** Encrypts the certificates in a data directory. Same format as a root key. */
+  /** Encrypts the certificates in a data directory: one key per cluster secret, concatenated. */
   readonly fileKey: Buffer;
   /** The key that authenticates callers on the admin port. Same format as a root key. */
   readonly adminKey: Buffer;
@@ -60,9 +60,10 @@ export function encryptStoredSecret(files: FileSystem, config: ServerConfig): bo
 }
 
 /**
- * Rejects a plaintext cluster secret in the data directory, since a copy of that disk would grant
- * all rights. A server with both the metadata and the gateway role only gets a warning, elsewhere.
- * @throws StoreError INVALID_ARGUMENT when any other server stores or would create such a file
+ * Refuses to keep the cluster secret in plaintext in the data directory, since a copy of that disk
+ * would grant all rights. A server with both the metadata and the gateway role is exempt, and
+ * `adoptRootKey` logs a warning instead.
+ * @throws StoreError INVALID_ARGUMENT if the secret is, or would be, stored that way
  */
 export function refuseExposedSecret(files: FileSystem, config: ServerConfig): void {
   const { data, roles, rootKey, clusterSecret } = config;
@@ -126,7 +127,7 @@ export function adminKeyOf(secrets: readonly string[]): Buffer {
   return Buffer.concat(secrets.map((each) => derive(each, 'admin api')));
 }
 
-/** An HMAC of the root credentials. Testing a guess against it needs the cluster secret. */
+/** An HMAC of the root credentials, with a key that is derived from the cluster secret. */
 export function credentialsHash({ fileKey, accessKey, secretKey }: ClusterKeys): string {
   return createHmac('sha256', fileKey)
     .update(JSON.stringify([accessKey, secretKey]))
@@ -139,7 +140,7 @@ function storedText(files: FileSystem, data: string): string | null {
     : null;
 }
 
-/** Stores the cluster secret encrypted with each root key, so a key rotation can be undone. */
+/** Stores the cluster secret encrypted once per root key, so that any one key can read it. */
 function writeSecret(files: FileSystem, { data, rootKey }: ServerConfig, secret: string): void {
   const copies = rootKey && splitRootKey(rootKey).map((key) => encryptText(key, FILE, secret));
   writeDurably(

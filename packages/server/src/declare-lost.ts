@@ -92,8 +92,8 @@ export async function declareLost(
 }
 
 /**
- * True when a disk directory has files but no `disk.json`, which would fail the next startup. A
- * running server leaves such files in the mount point of a disk that gets unmounted.
+ * True when a disk directory has files but no `disk.json`, which would fail the next startup. This
+ * happens when a disk is unmounted and the running server writes to the bare mount point.
  */
 function hasStrayFiles(disk: string, host: Host): Promise<boolean> {
   return readDisks([disk], host).then(
@@ -113,7 +113,7 @@ async function loseServer(data: string, state: ServerState | null, host: Host): 
     host.files.mkdirSync(data, { recursive: true, mode: 0o700 });
     writeDurably(host.files, join(data, LOST_MARK), '');
   } else {
-    // Keep the old state file, which is needed to open the quarantined files.
+    // Save a copy of the old server state. It is needed to open the files just moved aside.
     writeDurably(
       host.files,
       join(data, `server-${host.clock.wallMs()}.json`),
@@ -133,7 +133,7 @@ function moved(directory: string, host: Host): string[] {
   return folder === null ? [] : [`the files of ${directory} are now in ${folder}`];
 }
 
-/** True when a peer reports a metadata recovery that has made this server's replica obsolete. */
+/** True if a peer reports that the cluster went through a disaster recovery without this server. */
 async function isGivenUp(config: ServerConfig, state: ClusterMember, host: Host): Promise<boolean> {
   const options = { ...host, clusterId: state.cluster.clusterId, logger: silentLogger };
   const seen = new HistoryFile(config.data, options).read();

@@ -35,10 +35,10 @@ export function readDirectories(
 }
 
 /**
- * Applies a startup plan to `server.json`. Resuming without a change writes nothing, so it works on
- * a full volume.
+ * Creates or updates the server's state file, `server.json`, as `plan` says. A restart that changes
+ * nothing does not write, so it works on a full volume.
  *
- * @throws StoreError INVALID_ARGUMENT for another root key than that of the last startup
+ * @throws StoreError INVALID_ARGUMENT if the root key differs from that of the last startup
  */
 export function openState(
   { files, random }: Pick<Host, 'files' | 'random'>,
@@ -56,7 +56,7 @@ export function openState(
   const state = { ...freshState(config, plan.state, rootKey, random) };
   // Keep the metadata node id, which other bootstrapping servers may have seen already.
   if (plan.state?.name === state.name) state.metadataId = plan.state.metadataId;
-  // A joining server may have the wrong root key, so record the key's hash only once it has joined.
+  // A joining server may have the wrong root key, so leave its hash empty until it has joined.
   if (config.join.length > 0) state.rootKeyHash = '';
   writeState(files, data, state);
   files.rmSync(join(data, LOST_MARK), { force: true });

@@ -35,7 +35,7 @@ import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
-  /** The S3 URL. It, the region and the keys are empty if started as one role (`azimuth ROLE`). */
+  /** The S3 URL. This and the next three fields are empty for a single-role process. */
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;
@@ -45,12 +45,12 @@ export interface RunningServer extends Service {
 }
 
 /**
- * Runs all that one machine needs. Resolves when its ports are open. An empty data
- * directory bootstraps a cluster, or joins the one that the setting `join` names.
+ * Runs all that one machine needs. Resolves when its ports are open. An empty data directory
+ * bootstraps a cluster, or joins the one that the setting `join` names.
  *
- * @param workerCommand without it, everything runs in this process, whatever `workers` says
- * @throws StoreError INVALID_ARGUMENT for wrong settings, and for a missing or foreign directory;
- *   UNAUTHENTICATED for a wrong cluster secret; UNAVAILABLE for a port that is in use;
+ * @param workerCommand how to start worker processes. Without it, everything runs in this process.
+ * @throws StoreError INVALID_ARGUMENT for wrong settings, or a directory that is missing or another
+ *   server's; UNAUTHENTICATED for a wrong cluster secret; UNAVAILABLE for a port that is in use;
  *   ALREADY_EXISTS when this server is running at another address.
  */
 export async function runServer(

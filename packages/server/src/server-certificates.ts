@@ -12,13 +12,13 @@ import { ROLES } from './roles';
 import type { ServerConfig } from './server-config';
 import type { StateFile } from './server-state';
 
-/** Startup renews certificates once per period of this length. They last over two years. */
+/** Startup reissues the certificates this often. Each is valid for over two years. */
 const RENEWAL_MS = 30 * 86_400_000;
 const FILE = 'certificates.sealed';
 
 /** The certificates of all roles of a server, as cached for its next startup and the CLI. */
 export interface Certificates {
-  /** The cache key: the identities, CA seeds and renewal period that the certificates are for. */
+  /** The cache key. It changes with the subjects, with the CA keys, and at each renewal. */
   readonly issuedFor: string;
   /** The time of issue. Absent in a cache from release 1.0, whose certificates are reissued. */
   readonly issuedMs?: number;
@@ -78,14 +78,15 @@ export class ServerCertificates {
 }
 
 /**
- * Issues a certificate for each role and the CLI, or reuses the cached file to speed up startup.
- * The cluster secret encrypts the file, so a copy of the data directory has no cluster identity.
+ * Issues a TLS certificate for each role and the CLI, or reuses cached ones to speed up startup.
+ * The cache is encrypted with the cluster secret, so that a stolen copy reveals no private keys.
  */
 async function ensureCertificates(context: IssuerContext): Promise<Certificates> {
   const { config, state, keys, files, clock } = context;
   const identities = [...ROLES, 'admin' as const].map((role) => identityOf(state, role));
   const kept = readCertificates(files, config.data, keys);
-  // Never move the issue time back: certificates from a slow clock would expire once it is fixed.
+  // Never move the issue time back. If the clock is wrongly in the past, certificates dated by it
+  // could be expired as soon as the clock is corrected.
   const issuedMs = Math.max(clock.wallMs(), kept?.issuedMs ?? 0);
   const period = Math.floor(issuedMs / RENEWAL_MS);
   const seeds = createHash('sha256').update(Buffer.concat(keys.authoritySeeds)).digest('hex');

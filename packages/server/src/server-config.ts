@@ -85,7 +85,7 @@ export const serverConfigSchema = z.object({
   /** The roles that this server runs. */
   roles: listOf(z.enum(ROLES)).default([...ROLES]),
   addressMap: NODE_CONFIG_SHAPE.addressMap,
-  /** Processes for requests and disks. 1 runs everything in one. Default: by cores and memory. */
+  /** Number of worker processes; 1 means a single process. Default: by cores and memory. */
   workers: z.coerce.number().int().min(1).max(WORKERS_MAX).optional(),
   logLevel: NODE_CONFIG_SHAPE.logLevel,
   /** The region of the cluster. */

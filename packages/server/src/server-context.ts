@@ -25,7 +25,7 @@ export interface ServerContext extends Host {
   readonly logger: Logger;
 }
 
-/** The metadata node that this server runs, or would run. */
+/** The id, zone and address of this server's metadata node, even if it runs none now. */
 export function ownPeer({ state, config }: ServerContext): MetadataPeer {
   const { metadataId: nodeId, zone } = state.current;
   return { nodeId, zone, host: config.host, port: config.port + PORT_OFFSETS.metadata };

@@ -61,8 +61,8 @@ export function requireRead({ found, unread }: ServerDisks): readonly FoundDisk[
 }
 
 /**
- * Counts the empty mount points of missing disks as unreadable. Such a disk may be dead, or only
- * not mounted. Either way it is `down`, and its directory is never formatted. Pure.
+ * Adds to `disks.unread` the empty mount points of disks that the saved state (`kept`) lists. Such
+ * a disk is dead or unmounted, so its directory must not be formatted as a new disk. Pure.
  */
 export function withUnmounted(
   disks: ServerDisks,
@@ -71,15 +71,15 @@ export function withUnmounted(
 ): ServerDisks {
   const { found, unread } = disks;
   if (kept?.cluster == null) return disks;
-  // Only a disk or a peer can reveal that our metadata was restored from an old copy. With neither,
-  // leave the disks counted as missing, which fails the startup.
+  // Only a readable disk or a peer can reveal that our metadata was restored from an old copy. With
+  // neither, startup must fail, so do not excuse the missing disks as merely unmounted.
   if (found.length === 0 && kept.cluster.metadataPeers.length < 2) return disks;
   const vacant = paths
     .map((path) => resolve(path))
     .filter((path) => !found.some((disk) => disk.path === path));
   const missing = missingDisks(kept.disks, found).map(({ path }) => path);
-  // If no disk is found at any missing disk's last known path, report those paths as unmounted.
-  // Otherwise the mount points have changed, so report every path without a disk.
+  // If each missing disk's last path is still configured and holds no disk (`isInPlace`), report
+  // those paths as unmounted. Otherwise mount points changed, so report every path without a disk.
   const isInPlace =
     new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
   const error = new StoreError('UNAVAILABLE', {
@@ -125,8 +125,9 @@ export function requireOwnDisks(
 }
 
 /**
- * Returns the disks that must be present at the next startup, given a cluster map update. A disk is
+ * Returns which of this startup's disks (`atStart`) must be present at the next one. A disk is
  * exempt while an operator is removing it, and required again if that is cancelled. Pure.
+ * @param before the required disks before the cluster map update `map`
  */
 export function requiredDisks(
   atStart: ServerState['disks'],

@@ -20,12 +20,15 @@ import { diskPaths, readDisks } from './server-disks';
 import { SECOND_CLUSTER, secondClusterHint } from './server-state';
 import { startNode } from './start-node';
 
-/** How long a sole voter waits at startup for peers to tell it that it was wiped or rolled back. */
+/**
+ * Startup delay of a node that sees itself as the only Raft voter. It may really be a wiped or
+ * rolled-back member of a larger cluster, whose other members need time to contact it.
+ */
 const LISTEN_MS = 1_200;
 const REJOIN_TIMEOUT_MS = 5_000;
 const REJOIN_PAUSE_MS = 500;
 
-/** Runs a server's services. Restarts them if its metadata is stale or a peer changes address. */
+/** Runs a server's services, and restarts them when needed, as when a peer's address changes. */
 export class ServerRoles {
   readonly #context: ServerContext;
   readonly #tls: TlsMaterial;
@@ -47,18 +50,19 @@ export class ServerRoles {
     nodes.local.onStale = (staleness) => {
       this.#staleness = staleness;
       this.#run.abort();
-      // This server bootstrapped a new cluster, although an existing one lists it as a member.
-      // Persist that to block later startups, since the existing one may not contact us again.
+      // `newer` is null if this server bootstrapped a new cluster while another lists it as a
+      // member. Persist that to block later startups, since the other may not contact us again.
       if (staleness.newer === null) state.change({ secondCluster: staleness.reason });
     };
-    // Restart the roles after a disaster recovery, to drop state from the discarded log entries.
+    // A disaster recovery can roll back the metadata, so restart all services to drop their caches.
     nodes.local.seen.onRecovery = () => this.#run.abort();
   }
 
   /**
    * Starts all configured roles.
    *
-   * @param isNewSecret true if the cluster secret is new, so there are no former peers to wait for
+   * @param isNewSecret true if the cluster secret was just created. The server then cannot be a
+   *   wiped member of an existing cluster, and does not wait for such a cluster to contact it.
    * @throws StoreError ALREADY_EXISTS when a clone of this server runs; the errors of the roles
    */
   async start(isNewSecret = false): Promise<void> {
@@ -70,12 +74,11 @@ export class ServerRoles {
     state.change({ address: { host: config.host, port: config.port } });
     if (hasLog(this.#context.files, config.data) || state.current.membership === 'founding')
       await startReplica(context);
-    // A sole voter may be a wiped or rolled-back member of a larger cluster. So it waits
-    // `LISTEN_MS` to hear from former peers before it starts the roles that acknowledge writes or
-    // delete shards.
+    // A sole Raft voter may be a wiped or rolled-back member of a larger cluster. So it gives
+    // former peers `LISTEN_MS` to contact it before it acknowledges any write or deletes any shard.
     const isAlone = state.current.hasReplica && state.cluster.metadataPeers.length === 1;
-    // Starting roles blocks this thread, so delay registering: peers would send requests and have
-    // to wait. This is unnecessary without peers, or if the roles run in worker processes.
+    // `isBusy` delays the first heartbeat, so that peers send no requests while starting the roles
+    // blocks this thread. Not needed without peers, or if the roles run in worker processes.
     nodes.isBusy = !isAlone && context.launch === null;
     const listened = clock.sleep(isAlone && !isNewSecret ? LISTEN_MS : 0, signal).catch(() => null);
     await this.#contacts.handshakeIfSoleVoter();
@@ -90,7 +93,7 @@ export class ServerRoles {
     if (!signal.aborted) nodes.waitsFor = null;
   }
 
-  /** Stops the roles, and meanwhile saves the newest metadata log position seen to the disks. */
+  /** Stops all roles. Saves the newest known Raft log position, to detect a later rollback. */
   async stop(): Promise<void> {
     const { nodes } = this.#context;
     await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
@@ -112,7 +115,7 @@ export class ServerRoles {
     this.#histories.detectRolledBackDisks();
   }
 
-  /** Restarts the roles whenever needed, until `stopped` aborts. Rejects if a restart fails. */
+  /** Restarts services, e.g. after disaster recovery, until `stopped`. Rejects if that fails. */
   async supervise(stopped: AbortSignal): Promise<void> {
     const context = this.#context;
     const { nodes } = context;
@@ -139,7 +142,7 @@ export class ServerRoles {
     }
   }
 
-  /** Handles stale metadata. Resolves once the server has rejoined, or when `stopped` aborts. */
+  /** Rejoins the cluster after our metadata was found rolled back. Ends early on `stopped`. */
   async #recover({ reason, newer }: Staleness, stopped: AbortSignal): Promise<void> {
     const { config, nodes, clock, logger } = this.#context;
     if (newer === null) {
@@ -159,8 +162,8 @@ export class ServerRoles {
   }
 
   /**
-   * Quarantines our rolled-back metadata replica and returns true, if the up-to-date members named
-   * in `newer` have a quorum without it.
+   * Sets aside our outdated metadata replica, to rebuild it from peers. Returns false instead if
+   * the members listed in the peer's handshake `newer` have no quorum without us.
    */
   async #rejoin(newer: Handshake, signal: AbortSignal): Promise<boolean> {
     const context = this.#context;
@@ -188,8 +191,8 @@ export class ServerRoles {
       await client.close();
     }
     context.nodes.local.seen.advance(newerView.seen.current);
-    // Persist the cluster's newest known log position before moving the stale replica aside, so
-    // that a restart after a crash in between still detects that the replica is stale.
+    // The replica counts as stale because it is behind the cluster's log position. Save that
+    // position first, so that a restart still knows this if we crash before the quarantine.
     await this.#histories.replace(newerView.seen.current);
     quarantineReplica(context, 'none');
     return true;

@@ -21,7 +21,7 @@ import type { ServerConfig } from './server-config';
 const clusterSchema = z.object({
   clusterId: NODE_CONFIG_SHAPE.clusterId,
   region: z.string(),
-  /** The number of index groups at bootstrap. */
+  /** The number of Raft groups over which object metadata was partitioned at bootstrap. */
   indexGroups: z.number(),
   /** The metadata nodes, as this server last saw them. */
   metadataPeers: NODE_CONFIG_SHAPE.metadataPeers,
@@ -39,9 +39,9 @@ const stateSchema = z.object({
   membership: z.enum(['none', 'founding', 'joining', 'voter', 'retired']),
   /** The metadata nodes that host index groups, but do not vote in the root Raft group. */
   indexHosts: NODE_CONFIG_SHAPE.metadataPeers.optional(),
-  /** True from the metadata node's first startup until its Raft data is moved aside as stale. */
+  /** True if this server's metadata node has run before, and its Raft data was not discarded. */
   hasReplica: z.boolean(),
-  /** The state machine version of all metadata nodes. A build below it must not start. */
+  /** The cluster's Raft state machine version. A build too old to support it refuses to start. */
   applyVersion: z.number().optional(),
   /** The server's disks at its last startup. */
   disks: z.array(z.object({ path: z.string(), diskId: z.string() })),
@@ -49,13 +49,13 @@ const stateSchema = z.object({
   address: z.object({ host: z.string(), port: z.number() }).nullable(),
   /** The server's cluster; null until it has bootstrapped or joined one. */
   cluster: clusterSchema.nullable(),
-  /** Comma-separated hashes of the last verified root keys. Startup needs one of these keys. */
+  /** Comma-separated hashes of the root keys last in use. Startup requires one of those keys. */
   rootKeyHash: z.string(),
   /** Evidence that this server created a new cluster though it belongs to one. Blocks startup. */
   secondCluster: z.string().optional(),
-  /** True if all disks of a single-server cluster reverted to an older state. `status` warns. */
+  /** True if all disks of a one-server cluster were rolled back, and so lack recent shards. */
   hasOldDisks: z.boolean().optional(),
-  /** True while a recovery or a restore changes the replica. The server must not start then. */
+  /** True while an offline disaster recovery rewrites this server's Raft data. Blocks startup. */
   isRecovering: z.boolean().optional(),
 });
 
@@ -95,7 +95,7 @@ export function withoutReplica(state: ServerState, random: Random): ServerState 
   return { ...state, metadataId, membership: 'none', hasReplica: false, isRecovering: undefined };
 }
 
-/** The state of a server without a cluster. Its settings override the name and zone of `known`. */
+/** The state of a server that is in no cluster yet. `known` is its earlier name and zone. */
 export function freshState(
   config: ServerConfig,
   known: NameAndZone | null,
@@ -109,7 +109,7 @@ export function freshState(
   return { name, zone, metadataId, membership: 'none', ...empty, rootKeyHash };
 }
 
-/** The name and zone of a server: from its settings, else from `known`, else the defaults. */
+/** A server's name and zone: as configured, else its earlier ones (`known`), else defaults. */
 export function nameAndZoneOf(config: ServerConfig, known: NameAndZone | null): NameAndZone {
   const zone = config.zone ?? known?.zone ?? 'a';
   return { name: config.name ?? known?.name ?? defaultName(zone, config), zone };

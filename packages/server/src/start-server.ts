@@ -42,9 +42,7 @@ export interface TestServer {
     credentials: { accessKeyId: string; secretAccessKey: string };
   };
   readonly directory: string;
-  /**
-   * Stops the server and deletes its data. Safe to call twice. Rejects if the server has crashed.
-   */
+  /** Stops the test server and deletes its data. Idempotent. Rejects if it has crashed. */
   close(): Promise<void>;
 }
 
@@ -66,7 +64,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
   // Load LevelDB in this thread too. Node.js unloads an addon with the last thread that loaded it,
   // and LevelDB's background thread would then crash the process.
   createRequire(THREAD)('level');
-  // Clear `execArgv`: a test runner's flags could load our sources or its own hooks.
+  // Clear `execArgv`, so that the thread does not inherit a test runner's module loader flags.
   const thread = new Worker(THREAD, { workerData, execArgv: [] });
   let failure: Error | undefined;
   thread.once('error', (error) => (failure = error));

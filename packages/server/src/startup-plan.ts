@@ -1,7 +1,7 @@
 /**
- * Decides from the contents of its directories whether a server starts, and with which identity.
- * Pure. An empty directory may be a missing mount, so it never counts as new while another
- * directory shows that it had data.
+ * Decides from a server's directories whether it starts, and with which identity. Pure. An empty
+ * directory may be a missing mount, so it is never treated as new if the server's other directories
+ * record that it once held data.
  */
 import { invalidArgument } from '@azimuth/common';
 import { serverNameOf } from '@azimuth/records';
@@ -29,10 +29,10 @@ export type StartupPlan =
   | { readonly kind: 'resume'; readonly state: ServerState; readonly change: Partial<ServerState> };
 
 /**
- * Chooses what a startup does. Call it before anything is written.
+ * Chooses between initializing a server and resuming it. Call it before anything is written.
  *
- * @throws StoreError INVALID_ARGUMENT when the directories contradict each other or the settings;
- *   the error of an unreadable disk while the server has no cluster
+ * @throws StoreError INVALID_ARGUMENT when the directories contradict each other or the settings.
+ *   If the server has not joined a cluster yet, also rethrows any error from reading a disk.
  */
 export function planStartup(config: ServerConfig, found: FoundDirectories): StartupPlan {
   const { data } = config;
@@ -77,8 +77,7 @@ function planInitialization(config: ServerConfig, found: FoundDirectories): Star
 }
 
 /**
- * Returns the changes that make `server.json` match the metadata replica on disk; either may be
- * newer. The cluster decides later whether this server keeps the replica.
+ * Returns the changes that make `server.json` match the metadata replica found on disk.
  *
  * @throws StoreError INVALID_ARGUMENT for a missing, unidentified or foreign replica
  */

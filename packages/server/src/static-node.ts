@@ -1,7 +1,7 @@
 /**
- * A static node is a server with one role and no data directory, as `azimuth ROLE` of release 1.0
- * ran it. Its identity, certificate, ports and peers are fixed by its settings. It lacks the
- * credentials to join a cluster by itself or to track membership changes.
+ * A static node is a single-role process whose identity, certificate, ports and peers are fixed by
+ * its settings, like `azimuth gateway` in release 1.0. It has no server data directory, and lacks
+ * the credentials to join a cluster by itself or to track membership changes.
  */
 import {
   listOf,
@@ -45,7 +45,7 @@ export function isStaticNode(sources: ConfigSources, host: Host): boolean {
   return data === null || (data === undefined && nodeId !== undefined);
 }
 
-/** Returns the first role in a node's settings. @throws StoreError INVALID_ARGUMENT */
+/** Returns the role of a single-role node. @throws StoreError INVALID_ARGUMENT */
 export function staticRoleOf(sources: ConfigSources, host: Host): NodeRole {
   return required(parseConfig(rolesSchema, sources, host.files).roles[0], 'role');
 }

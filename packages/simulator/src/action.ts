@@ -3,7 +3,7 @@ import type { Clock, Random } from '@azimuth/common';
 import type { Deployment, Topology } from './deployment';
 import type { Disruptions } from './disruptions';
 
-/** What a run checks. See docs/simulation.md. */
+/** What a run checks (docs/simulation.md). `honesty` means that status reports are true. */
 export type Property = 'safety' | 'availability' | 'liveness' | 'honesty';
 
 /** What the actions and checkers of one seed share. */
@@ -13,7 +13,7 @@ export interface Run<Target extends Deployment = Deployment> {
   /** The clock of the clients. All times of a run are its `monotonicMs`. */
   readonly clock: Clock;
   readonly disruptions: Disruptions;
-  /** Aborts when the schedule is over: faults heal, and sessions send no new requests. */
+  /** Signals the end of the schedule: injected faults must heal, and clients stop sending. */
   readonly ending: AbortSignal;
   /** True when the final checks may wait for hours, as garbage collection needs. */
   readonly canWaitHours: boolean;
@@ -21,7 +21,7 @@ export interface Run<Target extends Deployment = Deployment> {
   note(actor: string, text: string): void;
   /** Increments a coverage counter, to record that a rare path was reached. */
   cover(counter: string): void;
-  /** Fails the run. `rule` must be constant: schedule shrinking matches failures by it. */
+  /** Fails the run. `rule` must be constant text: it identifies the same failure in reruns. */
   violate(property: Property, rule: string, detail: string): void;
   /** Returns the one instance of a class for this run, such as the model. */
   shared<State>(type: new (run: Run) => State): State;
@@ -46,7 +46,7 @@ export interface Action<Target extends Deployment = Deployment> {
 /** A source of simulated actions: the clients, the operator or the fault injector. */
 export interface Participant<Target extends Deployment = Deployment> {
   readonly actions: readonly Action<Target>[];
-  /** The mean time between two of its `actions`, outside the simulation's idle periods. */
+  /** The mean time between this participant's actions, not counting the run's idle periods. */
   readonly meanGapMs: number;
   /** Prepares the run before the first step, once all servers are ready. */
   setUp?(run: Run<Target>, random: Random): Promise<void>;

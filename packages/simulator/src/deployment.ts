@@ -8,7 +8,6 @@ export interface Topology {
   /** One or two regions, each with the zone of each of its one to six servers. */
   readonly regions: readonly { readonly name: string; readonly zones: readonly string[] }[];
   readonly disksPerServer: number;
-  /** The settings of all servers. Time periods keep their defaults. */
   readonly settings: Settings;
 }
 

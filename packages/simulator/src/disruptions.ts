@@ -49,7 +49,7 @@ export class Disruptions {
     };
   }
 
-  /** Runs `work` with the exclusive right to disrupt a region, unless another task has it. */
+  /** Runs `work` with the exclusive right to disrupt a region. Skips it if that right is taken. */
   async reserve(region: Region, work: () => Promise<void>): Promise<void> {
     if (this.#reserved.has(region)) return;
     this.#reserved.add(region);
@@ -66,7 +66,7 @@ export class Disruptions {
     );
   }
 
-  /** True when, in the whole period, at most one zone of three was disrupted or recovering. */
+  /** True if the region had to stay available: at most one of three zones was affected. */
   isWithinPromise(region: Region, fromMs: number, toMs: number): boolean {
     return tolerates(region, serversOf(this.during(region, fromMs - RECOVERY_MS, toMs)));
   }

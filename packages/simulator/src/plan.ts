@@ -36,8 +36,8 @@ const LAYOUTS = [
   { zones: 'abcabc', weight: 3 },
 ];
 /**
- * Size thresholds that a seed may lower, so that megabytes trigger what normally takes gigabytes:
- * snapshots and their transfer, segment rollover and compaction, and the move of old inline bodies.
+ * Size thresholds that a simulation may lower, with the values to pick from. Megabytes of data then
+ * trigger work that normally takes gigabytes, such as Raft snapshots and segment compaction.
  */
 const SMALL_SIZES = {
   snapshotLogBytes: [8_192, 65_536],
@@ -51,7 +51,7 @@ const SWARM_SIZE_MIN = 3;
 const TWO_REGIONS_SHARE = 0.15;
 /** The fraction of short runs with two bursts of activity instead of one. */
 const TWO_PERIODS_SHARE = 0.15;
-/** The fraction of runs that simulate hours. A lone server has no heartbeats, so it is cheaper. */
+/** The fraction of runs that span hours. Higher for a single server, which simulates faster. */
 const LONG_SEEDS_SHARE = { singleServer: 0.1, others: 0.01 };
 
 /** Derives the topology and the schedule of a simulated run from its seed. */

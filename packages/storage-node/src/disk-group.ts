@@ -30,7 +30,7 @@ export interface DiskWiring extends Omit<NodeRuntime, 'local' | 'registry' | 'on
   readonly secret: SessionSecret;
 }
 
-/** Open disks that serve their shards: in this process, or spread over workers. */
+/** A storage node's open disks, served either by this process or by several workers. */
 export interface DiskGroup extends Service {
   readonly bulkPort: number;
   disks(): readonly DiskReport[];
@@ -44,11 +44,11 @@ export interface DiskGroup extends Service {
 
 /** How long startup waits for a disk to open. A slower disk joins later. */
 const OPEN_WAIT_MS = 10_000;
-/** How long shutdown waits for a disk to close. If it does not, startup replays its log tail. */
+/** How long shutdown waits for a disk to close cleanly, by the disk's state. */
 const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
 
 /**
- * Opens `diskPaths` concurrently in this process. Skips a known disk that fails or hangs.
+ * Opens `diskPaths` concurrently in this process. Skips a previously used disk that fails or hangs.
  *
  * @throws StoreError if a new disk does not open, or any disk belongs to another owner or process
  */

@@ -48,8 +48,8 @@ export interface DiskSupervisorOptions {
 }
 
 /**
- * Supervises one disk: retries a failed open, and reopens it for one of the `REASONS`. Meanwhile,
- * and while it hangs, the disk is `down`.
+ * Keeps one disk open: retries a failed open, and reopens it if it was unmounted, or its index is
+ * corrupt or ran out of space or descriptors. A disk that is closed or hangs is `down`.
  */
 export class DiskSupervisor {
   /** Settles with the first attempt to open the disk. */

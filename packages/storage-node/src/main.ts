@@ -28,7 +28,7 @@ export async function runStorage(
   });
 }
 
-/** Serves some disks of a storage node in a worker, until `close`. */
+/** Entry point of a storage node's worker: serves the disks in its configuration until closed. */
 export async function runDisks(
   sources: ConfigSources,
   nodeHost: NodeHost,

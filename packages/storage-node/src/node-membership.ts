@@ -25,7 +25,7 @@ const REGISTER_INTERVAL_MS = 250;
 const HEARTBEAT_TIMEOUT_MS = 2000;
 const BUSY_POLL_MS = 20;
 const REGISTER_TIMEOUT_MS = 5000;
-/** How long shutdown waits for the root leader to acknowledge it. There may be no leader. */
+/** Timeout for telling the metadata leader that this node is shutting down. */
 const LEAVE_TIMEOUT_MS = 1000;
 
 /**
@@ -140,7 +140,7 @@ export class NodeMembership {
   async #run(): Promise<void> {
     const { clock, nodeHost } = this.#options;
     const { signal } = this.#stop;
-    // Register only once the server has finished starting, because requests follow at once.
+    // Wait for startup to finish: the first heartbeat makes the cluster send requests to this node.
     while (nodeHost.isBusy?.() === true && !signal.aborted) await clock.sleep(BUSY_POLL_MS);
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();

@@ -137,8 +137,8 @@ function startJobs(
   let isCounted = true;
   const maintain = async (): Promise<void> => {
     await store.maintain();
-    // Repeated crashes trigger a rebuild of the shard index, in case reading a corrupt part caused
-    // them. So reset the crash count only after the whole index has been read.
+    // `starts` counts crashes, and repeated ones trigger a rebuild of the shard index, in case a
+    // corrupt part caused them. So reset it only once the whole index was read (`isAudited`).
     if (isCounted && store.isAudited) void starts.resetWhenStable();
     isCounted &&= !store.isAudited;
   };

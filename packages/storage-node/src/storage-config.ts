@@ -85,5 +85,5 @@ export const storageConfigSchema = z.object({
 
 export type StorageConfig = Readonly<z.infer<typeof storageConfigSchema>>;
 
-/** The settings that describe what a node has found on its disks at startup. */
+/** A node's disk paths, which of them were used before, and how many share a file system. */
 export type SurveyedDisks = Pick<StorageConfig, 'diskPaths' | 'usedDiskPaths' | 'diskSharers'>;

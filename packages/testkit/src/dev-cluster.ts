@@ -88,7 +88,6 @@ function describeCluster(directory: string, launcher: ChildProcess, ended: Promi
     secretKey,
     gateways,
     processes: () => read().processes,
-    /** The running nodes, including those that share a server process. */
     nodes: () => liveNodes(read()),
     zone: actOn('zone'),
     node: actOn('node'),
@@ -132,7 +131,7 @@ async function waitReady(
     }
     try {
       const { ready, launcherPid } = readClusterDocument(directory);
-      // Compare pids, because a killed earlier run may have left its cluster document behind.
+      // Compare pids, because the file just read may be left over from a killed earlier run.
       return ready && launcherPid === launcher.pid;
     } catch {
       return false;
@@ -179,8 +178,8 @@ export async function runProgram(
 }
 
 /**
- * Runs `azimuth status` in this process: tests poll it, and a process for each poll would take a
- * core from the servers. Rejects if it fails, unless only because some data cannot be read.
+ * Runs `azimuth status` in this process, as spawning one for each poll would slow the servers.
+ * Rejects on a nonzero exit code, except when that merely reports unreadable object data.
  */
 export async function readStatus(
   data: string,

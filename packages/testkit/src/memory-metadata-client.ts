@@ -110,7 +110,7 @@ export class MemoryMetadataClient implements MetadataClient {
     return this.#query(options, () => queryIndex(machine.commands.state, name, args));
   };
 
-  /** Watches `root` without long polling: responds at once, even when nothing has changed. */
+  /** Returns cluster metadata changes without long polling: at once, even if there are none. */
   watch: MetadataAdministration['watch'] = (request) =>
     this.#query(undefined, () => watchResult(this.#root.machine.commands, request));
 

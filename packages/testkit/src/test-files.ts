@@ -24,7 +24,7 @@ export class TestFiles extends SimulatedFiles {
   }
 }
 
-/** The process of a test that uses simulated files without the simulator's scheduler. */
+/** A stub process, through which unit tests use the simulated file system without a simulator. */
 export class TestProcess implements CallingProcess {
   readonly clock = { wallMs: () => 0 };
   readonly isOutOfDescriptors = false;

@@ -64,10 +64,10 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
   const ownKeyIds = ownKeyIdsOf(id, directory);
   const change = (before: RevocationRecord | null): RevocationRecord => {
     const earlier = [...(before?.revocations ?? [])];
-    // If the last revocation is still in force, update it instead of adding another.
+    // If the principal is still suspended by its last revocation, replace that revocation.
     const replaced = before?.isSuspended === true ? earlier.pop() : undefined;
-    // Refuse to revoke the root user without knowing its access key id. The revocation record must
-    // list that id, or the compromised key would work again once the user is reinstated.
+    // Reinstating the root user re-enables its access key, unless the revocation lists the key id.
+    // So refuse if we neither know that id nor inherit it from the revocation being `replaced`.
     if (id === directory.rootAccountId && directory.rootAccessKeyId === undefined && !replaced)
       throw invalidArgument(
         'these settings do not give the root credentials of a gateway',
@@ -88,9 +88,11 @@ async function revoke(call: Call, input: Fields<typeof REVOKE>) {
 }
 
 /**
- * Returns the quota to charge for storing a revocation; undefined (the system's) for a local call.
- * Remote calls have their own, so that a stolen key cannot exhaust the system's. Unknown ids and
- * OpenID subjects use a third, so that made-up ones cannot block the revocation of real users.
+ * Names the quota that a stored revocation counts against:
+ * - Local calls: the system quota (undefined).
+ * - Remote calls: `revocations`, so that a stolen key cannot exhaust the system quota.
+ * - Remote calls for unknown ids or OpenID subjects: `revocations/other`, so that made-up ids
+ *   cannot use up the space needed to revoke real users.
  */
 function payerOf({ isRemote }: Call, id: string, directory: Directory): string | undefined {
   if (!isRemote) return undefined;
@@ -114,7 +116,7 @@ function ownKeyIdsOf(id: string, directory: Directory): string[] {
     : stored;
 }
 
-/** Lists the access keys and roles that are revoked because they derive from principal `id`. */
+/** Lists the revoked access keys and roles that principal `id` created, directly or indirectly. */
 function derivedFrom(id: string, record: RevocationRecord, directory: Directory) {
   const revocations = new Map([[id, record]]);
   const sinceMs = record.revocations.at(-1)?.sinceMs ?? 0;
@@ -131,7 +133,7 @@ function derivedFrom(id: string, record: RevocationRecord, directory: Directory)
         holder: nameOf(holderIdOf(key, directory) ?? '', directory),
       })),
     derivedRoles: roles.filter(({ lineage = [] }) => isRevoked(lineage, revocations)).map(roleArn),
-    /** Access keys and roles with no recorded creator: imported, or created by release 1.0. */
+    /** Access keys and roles whose creator was not recorded, such as those of release 1.0. */
     untraced: [...keys.filter(({ createdMs }) => createdMs >= sinceMs), ...roles]
       .filter(({ lineage, isDeclared }) => lineage === undefined && !isDeclared)
       .map((each) => ('roleId' in each ? roleArn(each) : each.accessKeyId)),
@@ -146,8 +148,8 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
     if (before === null || !(before.isSuspended || input.undo))
       throw invalidArgument(`${name} is not suspended`, 'see `azimuth access list`');
     if (!input.undo) return { ...before, isSuspended: false };
-    // Only a holder of the cluster secret may undo past revocations. Otherwise a thief with one
-    // admin access key could make every revoked key valid again.
+    // A caller without the cluster secret (`isRemote`) may undo only the current suspension.
+    // Otherwise a thief with one admin access key could make every revoked key valid again.
     if (call.isRemote && (!before.isSuspended || sinceMs !== null))
       throw invalidArgument(
         'undoing a past revocation needs the cluster secret',
@@ -158,15 +160,15 @@ async function reinstate(call: Call, input: Fields<typeof REINSTATE>) {
   return { id, name };
 }
 
-/** Undoes the last revocation, or all since `sinceMs`. Returns null to delete the record. */
+/** Undoes a principal's last revocation, or all since `sinceMs`. Null means: delete `record`. */
 function undone(record: RevocationRecord, sinceMs: number | null): RevocationRecord | null {
   const first =
     sinceMs === null
       ? record.revocations.length - 1
       : record.revocations.findIndex(({ revokedMs }) => revokedMs >= sinceMs);
   if (first < 0) throw invalidArgument('there is no revocation since that time');
-  // Credentials store a position in `revocations`, so the list must normally stay. But none was
-  // issued since the first revocation if that one still suspends the principal.
+  // A credential records how many revocations preceded it, so the list must not shrink. The
+  // exception is a sole revocation that still suspends the principal: no credential counts it.
   if (record.isSuspended && record.revocations.length === 1) return null;
   const revocations = record.revocations.map((each, at) =>
     at < first ? each : { ...each, isUndone: true },

@@ -15,11 +15,11 @@ const LISTED_IDS_MAX = 10;
 const UNIQUE_ID = /^(?:AIDA[A-Z0-9]{17}|AROA[A-Z0-9]{17}(?::[0-9a-f]{32})?)$/;
 
 /**
- * Resolves `root`, an ARN, an access key id or a unique id. A deleted key or principal is still
- * found if an existing access key or trust policy records it as its origin.
+ * Resolves `root`, an ARN, an access key id or an IAM unique id to a principal. A deleted key or
+ * principal is still found if an access key or trust policy that it created still exists.
  *
  * @param subject narrows a role to one OpenID Connect subject
- * @throws StoreError NOT_FOUND, INVALID_ARGUMENT, also for a name that several principals have had
+ * @throws StoreError NOT_FOUND; INVALID_ARGUMENT, e.g. for a name that several principals have had
  */
 export function findPrincipal(text: string, subject: string | undefined, directory: Directory) {
   const ids = idsOf(text, directory);
@@ -81,6 +81,6 @@ function currentIdOf(text: string, directory: Directory): string | null {
   if (key !== null) return holderIdOf(key, directory);
   if (UNIQUE_ID.test(text)) return text;
   const account = identities.list('account', '').find((each) => rootArn(each.accountId) === text);
-  // Resolve a session ARN to its role, because callers can choose any session name.
+  // Cut a session's `roleId:sessionName` to the role id, as callers can choose any session name.
   return account?.accountId ?? principalIds(identities).idOf(text)?.split(':')[0] ?? null;
 }

@@ -187,11 +187,11 @@ export class AdminApi {
       (result) => ({ result }),
       (error: unknown) => ({ error: wireForm(refusalOf(error, request)) }),
     );
-    // `#watch` has stopped its keep-alive lines, so none can land in the middle of the result.
+    // Keep-alive messages have stopped by now, so none can land in the middle of this JSON.
     await writeJson(last, sink, this.#task);
   }
 
-  /** Runs a call, which may last for days. Periodically sends a keep-alive and reauthorizes it. */
+  /** Runs a call, periodically sending keep-alives and rechecking the caller's permission. */
   async #watch(call: Permitted, signal: AbortSignal, send?: (line: ResponseLine) => Promise<void>) {
     const ended = new AbortController();
     const end = (reason: unknown): void => ended.abort(reason);

@@ -17,8 +17,8 @@ interface SessionOptions {
 }
 
 /**
- * Runs and audits the calls of one holder of the cluster secret. IAM does not apply, so it needs
- * neither a gateway nor a quorum. It owns `cluster`.
+ * Runs and audits the admin calls of a client that knows the cluster secret. Authorizing them needs
+ * no IAM, and so no gateway or Raft quorum. Closing the session also closes its `ClusterAccess`.
  */
 export class PrivilegedSession implements AdminCaller {
   readonly #cluster: ClusterAccess;
@@ -56,7 +56,7 @@ export class PrivilegedSession implements AdminCaller {
   async #audited<Result>(operation: string, input: unknown, run: () => Promise<Result>) {
     const { sourceIp, logger } = this.#options;
     const call = { operation, parameters: trailParameters(input), sourceIp };
-    // Without a quorum, this log line is the only record of the call.
+    // Log the call too, because the audit trail cannot be written without a Raft quorum.
     logger.info(call, 'admin call with the cluster secret');
     let errorCode: string | undefined;
     let endsTrail = false;

@@ -16,8 +16,8 @@ const baseline = baselineSchema.default({ rules: [] });
 const anchor = z.strictObject({ group: text, length: z.int(), hash: text });
 
 /**
- * One result of verifying the Object Lock audit trail: a problem, a record of a metadata recovery,
- * or the last entry of an index group's trail.
+ * One result of verifying the Object Lock audit trail, which is a hash chain per index group. It is
+ * a problem, a disaster recovery noted in a chain, or a chain's length and final hash.
  */
 type LockFinding =
   | { readonly problem: string }
@@ -55,7 +55,7 @@ export const AUDIT_OPERATIONS = {
         return report({ problem });
       };
       const names = indexGroupsOf(view.map());
-      // An earlier run's index group may be gone, as after restoring a backup that predates it.
+      // Report each index group that had audit entries at an earlier check, but no longer exists.
       for (const { group, length } of input.anchors) {
         if (length > 0 && !names.some((name) => parseIndexGroup(name).group === group))
           await reportProblem(
@@ -85,13 +85,14 @@ export const AUDIT_OPERATIONS = {
     const bucket = input.bucket === undefined ? null : await bucketNamed(call, input.bucket);
     const groups = indexGroupsOf(call.view.map());
     for (const name of groups) {
-      // A split copies the audit log, so show each entry only from the group that owns its key.
+      // When a Raft group splits, both halves keep its audit log. To avoid duplicates, show an
+      // entry only from the group that now owns its object key.
       const isShown = (entry: LockDecision): boolean =>
         (bucket === null || entry.bucketId === bucket.bucketId) &&
         indexGroupOfKey(entry, groups.length) === parseIndexGroup(name).group;
       for await (const { decision } of readLockTrail(call.metadata, name, call.signal)) {
         const entry = JSON.parse(decision) as LockDecision | LockTrailRecovery;
-        // An entry for a metadata recovery concerns every bucket, so always show it.
+        // A `recover` entry records a disaster recovery of the whole cluster, so always show it.
         if (entry.action === 'recover' || isShown(entry)) await call.report(decision);
       }
     }

@@ -16,9 +16,9 @@ const PROBE_WAIT_MS = 10_000;
 
 const TRAIL = {
   bucket: text.optional(),
-  /** Destination directory on each gateway's machine. Only a local caller may choose it. */
+  /** Destination directory on each gateway's machine. The remote admin API cannot change it. */
   directory: text.refine(isAbsolute, 'not an absolute path').optional(),
-  /** The name of a notification target. */
+  /** Name of the event notification target to which the audit trail is sent. */
   target: text.optional(),
   dataEvents: z.enum(['none', 'writes', 'all']).default('none'),
 };
@@ -28,8 +28,8 @@ export const TRAIL_OPERATIONS = {
   SetAuditTrail: writes(TRAIL, async (call, input) => {
     const destination = await destinationOf(call, input);
     await trailDocuments(call).settings.update(TRAIL_NAME, (present) => ({
-      // Gateways echo `probe` to confirm that they write the audit trail. It starts at the wall
-      // time, so that an echo left over from an earlier trail cannot confirm this one.
+      // `probe` is a counter that gateways echo to confirm that they write the audit trail. Start
+      // it at the wall time, so that it exceeds any echo left over from a removed trail.
       probe: Math.max(Math.floor(call.clock.wallMs()), (present?.probe ?? 0) + 1),
       trailId: JSON.stringify(destination),
       destination,
@@ -97,8 +97,8 @@ function chainsOf(call: Call): ReadonlyMap<string, ChainAnchor> {
 }
 
 /**
- * Asks all gateways to confirm that they write the audit trail. Returns a message for each gateway
- * that stopped writing between `sinceMs` and `untilMs`, or null if the trail is disabled.
+ * Asks all gateways to confirm that they write the audit trail. Returns null if it is disabled.
+ * Otherwise returns one message per gateway that stopped writing between `sinceMs` and `untilMs`.
  */
 async function probeTrail(call: Call, { sinceMs, untilMs = Infinity }: Fields<typeof PERIOD>) {
   const { clock, view, signal } = call;

@@ -11,8 +11,8 @@ const FILE_BYTES_MAX = 64 * 1024 * 1024;
 const TRAIL_IS_OFF = 'the trail is off; pass --until to check the time when it was on';
 
 /**
- * Checks that the audit trail is running, and that a copy has no missing or changed file in the
- * period. Not an admin operation, because the copy is on the caller's machine.
+ * Checks that audit logging is on, and that no log file of `period` is missing or changed in the
+ * downloaded copy in `directory`. Runs on the caller's machine, where that copy is.
  *
  * @throws StoreError NOT_FOUND if the directory does not exist
  */
@@ -56,7 +56,7 @@ async function* readFiles(
     try {
       if (name.endsWith('.gz')) content = gunzipSync(content, { maxOutputLength: FILE_BYTES_MAX });
     } catch {
-      // Yield the raw bytes instead. `verifyTrail` then reports the file as not part of the trail.
+      // Yield a file that fails to decompress as it is, so that verification reports it.
     }
     yield [name, content.toString()];
   }

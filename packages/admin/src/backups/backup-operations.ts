@@ -98,7 +98,7 @@ export const BACKUP_OPERATIONS = {
   ),
 };
 
-/** Records a corrupt backup and requests a new one, which verifies old chunks before reuse. */
+/** Records a corrupt backup, and requests a new one that verifies any data it reuses. */
 async function noteCorruption(call: Call, id: string | undefined): Promise<void> {
   const catalog = new BackupCatalog(call);
   const entry = catalog.current.backups.find((each) => each.id === id);

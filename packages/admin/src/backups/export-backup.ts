@@ -21,11 +21,11 @@ import { BACKUP_TRANQUILITY, MINUTES_MAX } from './backup-operations';
 const KEEP_MINUTES = 25 * 60;
 
 const EXPORT = {
-  /** A label for the destination, recorded in the list of backups. The server never opens it. */
+  /** The name under which the list of backups shows the destination. Not used as a path or URL. */
   place: text,
-  /** How long the cluster keeps the shards that the backup names. */
+  /** How long the object data that the backup refers to is protected from garbage collection. */
   keepMinutes: z.number().default(KEEP_MINUTES),
-  /** How many of the cluster's backups to keep in the store. Default: all. */
+  /** How many of this cluster's backups to keep at the export destination. Default: all. */
   retain: z.int().positive().optional(),
   thorough: flag,
 };
@@ -80,7 +80,8 @@ async function backUp(
     elsewhere: { place: store.name, keepUntilMs: context.leaderNowMs() + keepMinutes * 60_000 },
     isThorough: thorough,
   });
-  // Do not prune until a restore is finalized: writes that it undid may exist only in backups.
+  // After a metadata recovery, deletion is on hold until an operator resumes it. Prune no backups
+  // meanwhile: they may have the only copy of writes that the recovery rolled back.
   if (retain === undefined || isDeletionHeld(context.view)) return backup;
   await pruneStore(store, {
     ...context,

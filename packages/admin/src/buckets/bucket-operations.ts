@@ -23,7 +23,6 @@ export const BUCKET_OPERATIONS = {
   SetOutagePolicy: writes(
     { bucket: text, policy: z.enum(['strict', 'reduced']) },
     async (call, { bucket, policy }) => {
-      // `reduced` is the default, so it is stored as no configuration.
       const stored = policy === 'strict' ? policy : null;
       await configureBucket(call, await bucketNamed(call, bucket), 'outage-policy', stored);
     },
@@ -47,7 +46,7 @@ export const BUCKET_OPERATIONS = {
   RemoveBucketConsumer: writes(CONSUMER, async (call, input) => {
     await (await consumerOf(call, input)).remove();
   }),
-  /** Counts a bucket's usage by a full scan. Only `versionsStored` and `kept` are from counters. */
+  /** Counts a bucket's usage by a full scan, and returns some of its stored counters with it. */
   CountBucketUsage: writes({ bucket: text, timeLimitSeconds }, async (call, input) => {
     const { bucket } = input;
     const { bucketId, startedMs, result } = await scanBucket(call, { ...input, purpose: 'usage' });

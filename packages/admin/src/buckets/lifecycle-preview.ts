@@ -71,7 +71,7 @@ function withAllRules(bucket: BucketRecord): BucketRecord {
   return { ...bucket, configurations: { ...bucket.configurations, lifecycle } };
 }
 
-/** Yields a preview line for each lifecycle action on a version, in order, until it expires. */
+/** Yields a preview line for each lifecycle action that a version will undergo, in time order. */
 function* linesOf(
   { head, actions, waitsFromMs }: PlannedVersion,
   nowMs: number,

@@ -33,7 +33,7 @@ export async function collectLifecycle({ metadata, view }: ViewedCluster, nowMs:
       /** Progress of the running scan, or else of the last one. */
       progress: scan?.result ?? NO_PROGRESS,
       lagSeconds: scan === null ? 0 : lifecycleLagSeconds(scan, nowMs, dayMs),
-      /** What new rules will expire, if that is most of the bucket. Shown for a week. */
+      /** The dry-run result of new lifecycle rules, if they would expire most of the bucket. */
       massExpiry: isRecent && isMassExpiry(previewed) ? previewed : null,
     };
   });

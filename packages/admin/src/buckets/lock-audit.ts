@@ -64,14 +64,15 @@ interface TrailCheck {
 
 /**
  * Verifies one Raft group's Object Lock audit log in bounded memory, and returns its length and
- * hash. The log must extend the one verified earlier (`check.anchor`), no logged decision may
- * violate a lock, and every version still under COMPLIANCE retention must exist with it.
+ * hash. The log must extend the one verified earlier (`check.anchor`), and no logged decision may
+ * violate a lock. A version logged with unexpired COMPLIANCE retention must exist and still have
+ * it.
  */
 export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** Versions that vanished under an Object Lock hold. Reported unless a later entry lifts it. */
+  /** Missing versions under an Object Lock hold, to report unless the log later shows a release. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {
@@ -108,7 +109,10 @@ export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Pr
   return end;
 }
 
-/** Drops from `unexplained` each version with a permitted lock action logged after `start`. */
+/**
+ * `unexplained` holds locked versions that were found missing. This removes those for which the
+ * Object Lock audit trail records a permitted action, such as a deletion, after `start`.
+ */
 async function explainAhead(
   metadata: Metadata,
   { group, signal }: TrailCheck,
@@ -152,7 +156,7 @@ async function problemOf(
     versionId,
     withBody: false,
   });
-  // Reread the clock: the retention may have expired during the query, allowing a deletion.
+  // Reread the clock: if the retention has just expired, a missing version is no violation.
   const nowMs = Math.max(clock.wallMs(), decision.timeMs);
   if (endMs <= nowMs) return isOnHold && found === null ? HOLD_IS_GONE : null;
   const kept = found?.head.retention;

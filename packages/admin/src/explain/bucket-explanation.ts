@@ -90,7 +90,7 @@ export function summarizeBucket(
   };
 }
 
-/** A lower bound for any bucket: the failures that all cluster data survives. Null if unknown. */
+/** The failures that all data in the cluster survives, and so any bucket. Null if unknown. */
 function atLeast(responses: DurabilityInputs): LossStatement | null {
   const { losses, survives, blobsAtRiskTotal, blobsInspected } = durabilityStatement(responses);
   if (blobsAtRiskTotal === null || blobsAtRiskTotal !== blobsInspected) return null;

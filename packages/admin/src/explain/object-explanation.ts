@@ -56,7 +56,7 @@ export async function explainVersions(call: Call, { bucket, key }: ObjectAddress
     { bucketId, prefix: key, delimiter: '', after: null, limit: VERSIONS_MAX + 1 },
     IN_TIME,
   );
-  // The query matches a prefix, but the key itself sorts before all longer keys.
+  // Drop longer keys with this prefix. They sort last, so they cannot crowd out `key`.
   const found = entries.filter((entry) => entry.key === key);
   if (found.length === 0) throw new StoreError('KEY_NOT_FOUND', { bucket, key });
   const versions: Explanation[] = [];
@@ -88,7 +88,7 @@ async function explainVersion(explained: ExplainedCluster, key: string, versionI
     /** The version head without ETag, tags or metadata, which operators must not see. */
     head: { key, versionId: id, isDeleteMarker, sizeBytes, storageClass, lastModifiedMs },
     indexGroup,
-    /** Durability of the index group; null if no voter responds. */
+    /** Durability of the Raft group that holds the object's metadata; null if no voter responds. */
     metadata,
     /** Size of a body that is stored in the metadata itself; null for a body in blobs. */
     inlineBytes: found.body?.inline?.length ?? null,

@@ -20,7 +20,7 @@ export type TraceStep = { readonly gateway: string } & (
 
 export const GATEWAY_OPERATIONS = {
   GetActivity: reads({}, readActivity),
-  /** Reports the requests of all gateways as they end. It shows names, and never secrets. */
+  /** Streams a record of each request that finishes on any gateway. Records contain no secrets. */
   TraceRequests: reads(
     { ...TRACE_FILTER, timeLimitSeconds },
     async (call: Call<TraceStep>, input) => {
@@ -91,7 +91,7 @@ export async function readActivity(cluster: ClusterAccess) {
   return { ...seriesOf([...history.values()].flat(), first), silentGateways };
 }
 
-/** Merges gateway request statistics into a one-hour time series from `first * SLOT_MS`. Pure. */
+/** Merges statistics per `SLOT_MS` interval into a one-hour series, from interval `first` on. */
 export function seriesOf(slots: readonly ActivitySlot[], first: number) {
   const bySlot = groupBy(slots, ({ slot }) => slot);
   const steps = Array.from({ length: SLOTS_KEPT }, (_, at) => bySlot.get(first + at) ?? []);

@@ -25,7 +25,7 @@ const QUERY_PURPOSE = 'gateway-question';
 const RESPONSE_TIMEOUT_MS = 1_000;
 const RESPONSE_BYTES_MAX = 8 * 1024 * 1024;
 const PEERS_IN_PARALLEL = 32;
-/** Maximum age of a peer query: the clock skew that request signatures also allow. */
+/** Maximum age of a query from another gateway. Equal to the clock skew that SigV4 allows. */
 const QUERY_AGE_MS_MAX = 15 * 60_000;
 /** Time until an unresponsive gateway is deregistered. A partitioned one registers again. */
 const FORGET_AFTER_MS = 10 * 60_000;

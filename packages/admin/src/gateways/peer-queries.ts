@@ -4,7 +4,7 @@ import type { Siblings } from '@azimuth/common';
 
 import type { ActivitySlot, RequestLog, TraceFilter } from './request-log';
 
-/** The next request number to read from each worker; null to start with its next request. */
+/** The read position in each worker's request log; null to read only future requests. */
 export type TraceCursor = readonly (number | null)[];
 
 export type PeerQuery =

@@ -119,7 +119,7 @@ export class RequestLog {
   readTrace(from: number | null, filter: TraceFilter) {
     this.#tracedUntilMs = this.#clock.monotonicMs() + TRACED_MS;
     const next = this.#next;
-    // Clamp the cursor: request numbering starts over when the gateway restarts.
+    // `from` may exceed the next request number, as a gateway restart resets the numbering.
     const wanted = Math.min(from ?? next, next);
     const first = Math.max(wanted, next - TRACED_MAX);
     const matching = Array.from({ length: next - first }, (_, at) => first + at)

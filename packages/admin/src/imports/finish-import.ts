@@ -46,7 +46,7 @@ export const KEY_LIST = {
 type Reporting = Call<ImportNote>;
 type Named = readonly [name: string, record: BucketImport];
 
-/** Import remarks that concern no single object. Only `differences` block finishing the import. */
+/** Messages for the operator about the whole import. `differences` prevent it from finishing. */
 interface Findings {
   readonly notes: ImportNote[];
   readonly differences: ImportNote[];
@@ -97,7 +97,7 @@ export async function finishImport(call: Reporting, input: Fields<typeof FINISH>
   return { ...report, isFinished: true, otherBuckets: others.length };
 }
 
-/** Queues those of `keys` that are still missing for import, and returns how many they are. */
+/** Queues each of `keys` for import unless it is imported already. Returns the number queued. */
 export async function addKeys(call: Call, { bucket, keys }: Fields<typeof KEY_LIST>) {
   const { metadata, view } = call;
   const documents = new ImportDocuments(call);
@@ -209,7 +209,7 @@ async function followSource(call: Reporting, record: SourceRecord, found: Findin
   found.differences.push(...(identities?.differences ?? []));
 }
 
-/** Reports how the import differs from its source. `isAll` adds buckets that cannot be imported. */
+/** Reports how `buckets` differ from the source; with `isAll`, also any unimportable buckets. */
 async function reportOf(
   call: Reporting,
   buckets: readonly Named[],

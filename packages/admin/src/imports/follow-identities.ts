@@ -25,7 +25,7 @@ class NotFollowed extends Error {}
 export interface FollowedIdentities {
   readonly counts: Omit<IdentityImport, 'notes'>;
   readonly notes: readonly ImportNote[];
-  /** Reasons why syncing users failed, in which case keys revoked at the source still work. */
+  /** Why our users could not be synced with the source. Keys revoked there may still work here. */
   readonly differences: readonly ImportNote[];
 }
 
@@ -92,7 +92,10 @@ async function exportOf({ signal }: Call, source: SourceStore) {
   }
 }
 
-/** Throws if reimporting MinIO's users could undo local edits, or over half of them are gone. */
+/**
+ * Throws unless it is safe to import MinIO's users again: the local copies must provably be
+ * unedited since the last import (`before`), and MinIO must still have at least half as many.
+ */
 function requireFollowable(
   before: Announced | undefined,
   { digests, count }: Announced,

@@ -67,7 +67,7 @@ export function notesOf([name, record]: readonly [string, BucketImport]): Import
   return [...shrunk, ...notes, ...remarks].map((note) => bucketNote(name, note));
 }
 
-/** Returns the keys on which the source contradicted itself in the last verification. */
+/** Reports the keys that the import source serves but does not list, or the reverse. */
 export function disagreementsOf([name, record]: readonly [string, BucketImport]): ImportNote[] {
   const { omittedKeys = [], phantomKeys = [] } = record;
   return [

@@ -47,7 +47,7 @@ export const START = {
   overwriteIdentities: flag,
 };
 
-/** Dry run of an import. Reports what cannot be imported through `call.report`. */
+/** Dry run of an import. Calls `call.report` with whatever cannot be imported. */
 export async function planImport(call: Call<ImportNote>, stated: Fields<typeof STATED_SOURCE>) {
   const { source, found } = await connectSource(call, stated);
   return using(source, async () => {
@@ -82,7 +82,7 @@ async function surveyBucket(call: Call<ImportNote>, source: SourceStore, name: s
     survey.keys += 1;
     survey.versions += versions.length;
     survey.bytes += sumOf(versions.map(({ sizeBytes }) => sizeBytes));
-    // Use a placeholder so that a missing ETag is not reported: the real import gets it by HEAD.
+    // This dry run must not report an ETag that the listing omits: an import gets it by HEAD.
     const there = versions.map((entry) => ({ ...entry, etag: entry.etag || 'unlisted' }));
     const { problems } = planKey({ there, here: [], nowMs: call.clock.wallMs() });
     if (problems.length > 0) await call.report(problems.map((each) => keyNote(name, key, each)));

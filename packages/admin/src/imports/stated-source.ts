@@ -1,4 +1,4 @@
-/** The import source as an operator specifies it: input fields and connection helpers. */
+/** Parses the operator's settings for the S3 store to import from, and connects to that store. */
 import { invalidArgument, StoreError } from '@azimuth/common';
 import type { ImportNote } from '@azimuth/iam';
 import { headerOf, SourceError, SourceStore } from '@azimuth/jobs';

@@ -21,8 +21,8 @@ export function keyringFaults(call: Call): readonly string[] {
 
 /**
  * Removes the KMS key records `ids`, or by default all invalid ones without key material. `ids` may
- * name valid-looking records that point to an external key server, since those could be forged. The
- * result's `kept` lists the invalid records that remain.
+ * also name any record that points to an external key server, because validation cannot tell
+ * whether such a record is forged. The result's `kept` lists the invalid records that remain.
  *
  * @throws StoreError INVALID_ARGUMENT, before any change, for a key that is genuine or in use
  */
@@ -50,7 +50,7 @@ async function requireRemovable(call: Call, keyId: string, key: KeyRecord | null
   if (isValidKey(keyId, key) && key.externalKey === undefined)
     throw invalidArgument(`${keyId} is a valid key`, 'use `aws kms schedule-key-deletion`');
   if (!canEncrypt(key)) return;
-  // An invalid record may hold another key's ARN, whose objects must not block this removal.
+  // Ignore an ARN that names another key, or that key's objects would block removing this one.
   const arn = typeof key.arn === 'string' && key.arn.endsWith(`:key/${keyId}`) ? key.arn : keyId;
   const isLocked = (await lockEndOfKey(call, arn)) > call.clock.wallMs();
   if (isLocked || (await keyImpact(call, { ...key, keyId, arn })).length > 0)

@@ -48,7 +48,8 @@ export const KEY_OPERATIONS = {
   ListRootKeys: reads({}, async (call) => (await recordedRootKey(call)).record?.needed ?? []),
   GetKeyImpact: reads(KEY, async (call, input) => {
     const key = keyNamed(call, input.key);
-    // Query Object Lock holds separately: `keyImpact` misses deleted but restorable versions.
+    // Find out if a version encrypted with this key is locked indefinitely, as by a legal hold. The
+    // scan in `keyImpact` cannot tell, because it skips deleted but restorable versions.
     const isHeld = (await lockEndOfKey(call, key.arn)) === HELD_UNTIL_MS;
     return { key: key.arn, isHeld, buckets: await keyImpact(call, key) };
   }),
@@ -82,7 +83,7 @@ export const KEY_OPERATIONS = {
   ResetKeyPolicy: writes(KEY, async (call, input) => {
     const { keyId, accountId, isManaged } = keyNamed(call, input.key);
     if (isManaged === true) throw invalidArgument('the policy of a managed key is fixed');
-    // Write the record directly, so that the policy can be reset even if the account is over quota.
+    // Bypass `Keyring.change`, which would fail if the key's account is over its quota.
     await new Keyring(call).keys.update(keyId, (key) => {
       if (key === null) throw keyNotFound(keyId);
       return { ...key, policy: defaultKeyPolicy(accountId) };
@@ -123,7 +124,7 @@ export const KEY_OPERATIONS = {
       return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
-  /** Removes malformed KMS key records with no waiting period, so it needs the cluster secret. */
+  /** Deletes invalid KMS key records at once. Needs the cluster secret, not just an access key. */
   PruneKeyring: {
     ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
     needsLocalCaller: true,

@@ -43,7 +43,8 @@ export async function rewrapSecrets(
   cluster: Call,
   input: { readonly fingerprint?: string | undefined },
 ) {
-  // Remote callers prove only an access key. Its thief must not select a retired root key.
+  // A remote caller has shown only an access key, which may be stolen. That must not be enough to
+  // re-encrypt all secrets under an old root key.
   if (cluster.isRemote && input.fingerprint !== undefined)
     throw invalidArgument('choosing the root key needs the cluster secret');
   await requireRootKey(cluster);
@@ -55,7 +56,8 @@ export async function rewrapSecrets(
   const { needed } = await rootKey.change((record) => ({
     needed: [...new Set([wanted, ...(record?.needed ?? [])])],
   }));
-  // After `WATCH_AGE_MAX_MS`, every node either knows the new root key or rejects writes.
+  // If the root key changed, wait until every node either knows the new one or rejects writes
+  // because its cached state is too old. Otherwise one could still encrypt with the old key.
   if (needed.length > 1) await clock.sleep(WATCH_AGE_MAX_MS);
   requireRecentView(cluster.view);
   const count = await rewrapAll(cluster, keyring);
@@ -68,7 +70,7 @@ export async function rewrapSecrets(
 
 async function requireHeldByAll(rootKey: RootKey, wanted: string, clock: Clock): Promise<void> {
   const rollCall = `${wanted} ${clock.wallMs()}`;
-  // Clear the nodes' earlier reports of which root keys they hold; some nodes may be gone.
+  // Delete the nodes' old reports of their root keys: a removed node never deletes its own.
   for (const node of rootKey.reports.all().keys()) await rootKey.reports.update(node, () => null);
   await rootKey.change((record) => ({ ...required(record, 'record'), rollCall }));
   await clock.sleep(ROLL_CALL_MS);
@@ -86,7 +88,7 @@ function notHeld(fingerprint: string, nodes: string): StoreError {
   });
 }
 
-/** Re-encrypts secrets with the new root key. Skips STS token keys, to invalidate old sessions. */
+/** Re-encrypts secrets with the new root key, except STS token keys: old sessions must end. */
 async function rewrapAll(cluster: ClusterAccess, keyring: Keyring): Promise<number> {
   const rootKey = keyring.rootKey.decryptionKeys();
   const rewrap = (purpose: string, ciphertext: string): string =>

@@ -27,7 +27,7 @@ export async function assessBlob(
   };
   const bySlot = await Promise.all(
     slots.map((diskId, slot) => {
-      // If the slot was being rebuilt, the shard may already be on the rebuild's target disk.
+      // If this shard is being rebuilt onto another disk (`backfill`), look there too.
       const disks = backfill?.slot === slot ? [diskId, backfill.targetDiskId] : [diskId];
       return Promise.all(disks.map((each) => verify(each, slot)));
     }),

@@ -21,19 +21,20 @@ import type { BlobReference } from './loss-candidates';
 import { versionFinder } from './lost-versions';
 import type { LostVersion } from './lost-versions';
 
-/** The first state machine version with commands for lost blobs. Earlier ones halt on them. */
+/** The first state machine version that can mark blobs as lost. Older ones halt on that command. */
 const LOSS_APPLY_VERSION = 28;
 
 export const LOSS_OPERATIONS = {
   /** Reports each version whose data is lost, even if an operator has acknowledged the loss. */
   ListLostVersions: reads({}, (call: Call<LostVersion>) => surveyLoss(call, false)),
-  /** Reports each lost version. With `yes`, repair gives up on the lost data. Deletes nothing. */
+  /** Lists lost versions. If confirmed with `yes`, stops trying to repair them. Deletes nothing. */
   AcceptLoss: writes({ yes: flag }, (call: Call<LostVersion>, { yes }) => surveyLoss(call, yes)),
 };
 
 /**
- * Reports the lost versions. `isAccepting` also makes repair give up on them. Idempotent. Placement
- * groups are updated last, so `status` still reports the loss after an interrupted call.
+ * Reports the lost versions. `isAccepting` also marks their blobs as lost, so repair gives up on
+ * them. Only then is each placement group's loss marked as accepted, so `azimuth status` keeps
+ * warning if the call is interrupted. Idempotent.
  *
  * @throws StoreError PRECONDITION_FAILED during an upgrade from 1.0; UNAVAILABLE when an index
  *   group does not respond

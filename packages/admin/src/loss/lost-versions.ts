@@ -15,8 +15,8 @@ export interface LostVersion {
   readonly isBucketDeleted: boolean;
   readonly key: string;
   /**
-   * `kept`: deleted, but still recoverable. `unknown`: not found, because it was just deleted or
-   * its key has too many versions to search.
+   * `kept`: deleted, but still recoverable. `part`: in an unfinished multipart upload. `unknown`:
+   * not found, because it was just deleted or its key has too many versions to search.
    */
   readonly state: 'current' | 'noncurrent' | 'kept' | 'part' | 'unknown';
   readonly versionId: string | null;

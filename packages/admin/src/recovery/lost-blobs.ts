@@ -75,7 +75,10 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
   return lost;
 }
 
-/** Adds the blobs created in a time span to `sizes`. Returns false if the listing is incomplete. */
+/**
+ * Adds a disk's blobs created in a time span to `sizes`; false if the listing is incomplete. The
+ * span's start depends on the metadata hash partition (`slot`) to which a blob belongs.
+ */
 async function listBetween(
   { storage, signal }: Source,
   { node, diskId, pgId }: ShardLocation,

@@ -20,8 +20,9 @@ export const RECOVERY_OPERATIONS = {
   FinishRecovery: writes({ resumeImport: flag }, async (call, { resumeImport }) => {
     const wasHeld = isDeletionHeld(call.view);
     const source = await new ImportDocuments(call).sources.read(SOURCE);
-    // Restored metadata may show a finished import from another S3 store as still running. Resuming
-    // it would delete our copies of the objects since deleted from that store.
+    // `wasHeld` means that the metadata was just recovered, so it may be old and show a finished
+    // import from another S3 store as still running. Resuming that import would delete our copies
+    // of the objects since deleted from that store.
     if (wasHeld && source !== null && !resumeImport)
       throw new StoreError('PRECONDITION_FAILED', {
         reason: `the metadata has an import from ${source.endpoint}, which would go on`,

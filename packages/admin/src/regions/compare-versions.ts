@@ -70,8 +70,8 @@ export interface ComparedSides {
 }
 
 /**
- * Maximum unpaired versions of one key held in memory. Both listings have the same order, so a
- * version that is this far behind has no counterpart.
+ * Most versions of one key buffered while they await their match in the other region's listing.
+ * Both listings have the same order, so a version that waits longer is taken to have no match.
  */
 const UNPAIRED_MAX = 10_000;
 /** Most version ids per key held in memory when comparing with a third-party S3 store. */
@@ -196,10 +196,10 @@ async function contentsOf(key: string, theirs: Lookahead<ListedVersion>): Promis
   for (; their !== null && compareKeys(their.key, key) <= 0; their = await theirs.peek()) {
     await theirs.takeOf(their.key);
     if (their.key !== key) continue;
-    // SeaweedFS 4.18 also marks an old null version as the latest, and lists it last.
+    // Keep the first: SeaweedFS 4.18 also flags an old null version, listed last, as the latest.
     if (their.isLatest) top ??= their;
     if (their.isDeleteMarker) hasMarker = true;
-    // A copy of the id, because a substring would keep its whole page in memory.
+    // Copy `versionId` via a Buffer: as a V8 substring, it would pin the whole listing response.
     else if (sizes.size < COPY_IDS_MAX)
       sizes.set(Buffer.from(their.versionId).toString(), their.sizeBytes);
   }
@@ -213,7 +213,9 @@ function verdictIn(
   isOverCopy: boolean,
 ): Verdict {
   if (our.isDeleteMarker) {
-    // The destination may lack a delete marker that would hide nothing there: MinIO skips those.
+    // MinIO stores no delete marker that would hide nothing, so do not require one. That applies if
+    // the next older version was not replicated (`!isOverCopy`), and the destination's current
+    // version (`top`) is absent or was already compared with a newer version of ours.
     if (!isOverCopy && (isTopChecked || top === null)) return 'equal';
     if (!hasMarker) return 'missing';
     return isTopChecked || top?.isDeleteMarker === true ? 'equal' : 'different';
@@ -224,7 +226,7 @@ function verdictIn(
   return isTopChecked || present.some((id) => id === top?.versionId) ? 'equal' : 'different';
 }
 
-/** True if the destination last stored it unversioned, as MinIO does for keys ending in a slash. */
+/** True if the newest of a version's copies at the destination got the version id `null`. */
 function isUnversioned(copyIds: readonly string[]): boolean {
   return copyIds.at(-1) === 'null';
 }
@@ -280,7 +282,7 @@ class Pairing {
   #index = 0;
   #last = { our: -1, their: -1 };
 
-  /** Adds the next local and remote version. Returns the pairs that are now ready to compare. */
+  /** Adds one version from each side. Returns those now matched by id, or given up as unmatched. */
   add(our: VersionHead | null, their: RemoteVersion | null): readonly Pair[] {
     const index = this.#index;
     this.#index += 1;
@@ -306,7 +308,7 @@ class Pairing {
     return [{ our: our.version, their: their.version, isInOrder }];
   }
 
-  /** Removes and returns versions found in only one region, leaving at most `limit` per region. */
+  /** Evicts and returns unmatched versions, FIFO, until at most `limit` per region are buffered. */
   #takeRest(limit: number): readonly Pair[] {
     const ours = takeFirst(this.#ours, this.#ours.size - limit);
     const theirs = takeFirst(this.#theirs, this.#theirs.size - limit);

@@ -17,8 +17,8 @@ export interface RegionEndpoint extends Pick<AdminCaller, 'call'> {
 
 /**
  * Asks each endpoint for its region. The returned `notes` say why regions count as unreachable. If
- * only one endpoint is given, the regions that it replicates with are added as unreachable.
- * Otherwise a failover could look complete while one of them still takes writes.
+ * only one endpoint is given, the regions that it replicates with are added as unreachable, so that
+ * a failover cannot look complete while one of them still takes writes.
  *
  * @throws StoreError when an endpoint refuses the credentials, or two lead to the same region
  */
@@ -29,7 +29,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
   if (repeated !== undefined) throw invalidArgument(`the region ${repeated} is named twice`);
   const peers = new Set(contacts.flatMap(({ found }) => found?.peers ?? []));
   const missing = [...peers].filter((name) => !names.includes(name));
-  // Infer an unreachable region's name by elimination, to look up how far it had replicated.
+  // If just one endpoint is down and one replication peer is unaccounted for, they are the same.
   const isUnambiguous = missing.length === 1 && names.length === endpoints.length - 1;
   const [inferred] = isUnambiguous ? missing : [];
   const omitted = endpoints.length === 1 ? missing : [];

@@ -18,7 +18,7 @@ export const REGION_OPERATIONS = {
   ),
   GetRegionBacklog: reads({ to: text }, (call, { to }) => ownRegion(call).backlog(to)),
   // ListRegions, FailOver and SwitchOver exist for release 1.0 clients, and see only this region.
-  // Newer clients coordinate a switch themselves, as no server has every region's credentials.
+  // Newer clients call each region themselves, as no server has every region's credentials.
   ListRegions: withoutQuorum(reads({}, (call) => describeRegions(regionsOf(call)))),
   FailOver: withoutQuorum(writes({ to: text }, (call, { to }) => failOver(regionsOf(call), to))),
   SwitchOver: withoutQuorum(

@@ -28,10 +28,10 @@ export interface RegionAccess {
   readonly name: string;
   /** Returns the region's mode and epoch, or null if it does not respond. */
   state(): Promise<RegionState | null>;
-  /** Makes the region active or passive. Resolves once no write forbidden by that can commit. */
+  /** Makes the region active or passive, and waits until all writes obey the new mode. */
   setMode(mode: RegionState['mode']): Promise<void>;
   backlog(to: string): Promise<Backlog>;
-  /** Returns each local bucket's recovery point for replication from region `from`. */
+  /** Returns, per bucket, the time up to which all writes of region `from` have arrived here. */
   recoveryPoints(from: string): Promise<readonly RecoveryPoint[]>;
 }
 
@@ -45,7 +45,7 @@ export interface FormerRegion {
 export interface SwitchReport {
   readonly active: string;
   readonly former: readonly FormerRegion[];
-  /** Per bucket, the time up to which each unreachable region's writes have reached `active`. */
+  /** Per bucket, the time up to which each unreachable region's writes were replicated. */
   readonly recoveryPoints: readonly RecoveryPoint[];
 }
 
@@ -107,14 +107,15 @@ export async function switchOver(
     if (state === null) throw unresponsive(region.name);
     if (state.mode === 'active') active.push(region);
   }
-  // First block writes in region `to`: if it missed an earlier failover, it is still active.
+  // The target may still accept writes, if it missed an earlier failover. It must not while another
+  // region does, so make it passive until it has caught up.
   if (active.length > 0) await target.setMode('passive');
   const { clock } = tools;
   const isCaughtUp = ({ versions, sinceMs }: Backlog): boolean =>
     versions === 0 || (sinceMs !== null && clock.wallMs() - sinceMs < CAUGHT_UP_MS);
   const isEmpty = ({ versions }: Backlog): boolean => versions === 0;
   await waitForCopies(others, { to, deadlineMs, isEnough: isCaughtUp }, tools);
-  // Regions to make passive again if the switch fails: `target`, once we try to activate it.
+  // On failure, these regions are made passive before the formerly active ones are reactivated.
   const toFence: RegionAccess[] = [];
   try {
     for (const region of others) await region.setMode('passive');

@@ -36,7 +36,7 @@ export interface PlainStore {
   versionsOf(key: string): AsyncIterable<ListedVersion>;
   /** True if the remote copy `copyId` has the version's legal hold and at least its retention. */
   hasLockOf(head: VersionHead, copyId: string): Promise<boolean>;
-  /** Tells whether the copy has the tags of the version; null when the store refuses to say. */
+  /** True if the remote version `copyId` has the tags of `head`; null if access is refused. */
   hasTagsOf(head: VersionHead, copyId: string): Promise<boolean | null>;
 }
 
@@ -124,10 +124,10 @@ async function hasLockOf(
     lockEndMs({ retention: head.retention }) > clock.wallMs() ? head.retention : undefined;
   if (retention === undefined && !isHeld(head)) return true;
   const [path, query] = [`/${bucket}/${encodeKey(head.key)}`, `versionId=${encodeValue(copyId)}`];
-  // Accept 404: if the remote version was deleted meanwhile, it counts as unlocked.
+  // Tolerate 404: a copy that was deleted meanwhile is reported as lacking its Object Lock.
   const { headers } = await request(remote, { method: 'HEAD', path, query }, [404]);
   const mode = RETENTION_MODES.find((each) => each === headers['x-amz-object-lock-mode']);
-  // Add 999 ms, because some stores truncate the retention date to seconds.
+  // Some stores truncate the date to seconds. Add 999 ms, so that their lock does not look shorter.
   const untilMs = Date.parse(String(headers['x-amz-object-lock-retain-until-date'])) + 999;
   const isHeldThere = headers['x-amz-object-lock-legal-hold'] === 'ON';
   const eventHold = eventHoldIn(headers[EVENT_HOLD], (unit) => headers[EVENT_HOLD_PERIOD[unit]]);

@@ -13,15 +13,15 @@ const BATCH_VERSIONS = 10_000;
 const PURPOSE = 'replication-repair';
 
 /**
- * Requeues the versions whose replica is missing, different or failed. From the first such version
- * until `finish`, even across a crash, a stored marker keeps the bucket from reporting a time up to
- * which everything is replicated.
+ * Requeues the versions whose replica is missing, different or failed. At the first one, it durably
+ * marks the bucket as under repair until `finish`. While so marked, the bucket does not report that
+ * replication is complete up to any time.
  */
 export class CopyRepair {
   readonly #cluster: ViewedCluster;
   readonly #bucket: BucketRecord;
   readonly #destination: string;
-  /** Version ids waiting to be requeued, by key, newest first. */
+  /** Version ids to be queued for replication again, by key, newest first. */
   readonly #batch = new Map<string, string[]>();
   #batchVersions = 0;
   #requested = 0;
@@ -47,7 +47,7 @@ export class CopyRepair {
     this.#batchVersions += 1;
   }
 
-  /** Flushes the last batch and closes the repair. Returns the number of requeued versions. */
+  /** Flushes the last batch. Returns how many versions were queued to be replicated again. */
   async finish(): Promise<number> {
     await this.#requestBatch();
     await this.#record(false);
@@ -70,7 +70,7 @@ export class CopyRepair {
     await metadata.root('SaveBucketScan', { ...at, revision: scan.revision, ...progress });
   }
 
-  /** Requeues versions for replication oldest first, as other S3 stores order them by arrival. */
+  /** Queues versions for replication oldest first: third-party S3 stores order them by arrival. */
   async #requestBatch(): Promise<void> {
     await mapLimited([...this.#batch], KEYS_IN_PARALLEL, async ([key, versionIds]) => {
       for (const versionId of versionIds.reverse()) await this.#request(key, versionId);

@@ -20,8 +20,9 @@ const COMPARED = { bucket: text, destination: text.optional() };
 /** The first state machine version that can accept replicated objects dated in the future. */
 const HORIZON_APPLY_VERSION = 28;
 /**
- * The latest date that incoming replicas may carry, if their source's clock ran ahead. It is capped
- * because version sequence numbers derive from the time, and exceed the safe integer range in 2109.
+ * The date up to which an operator accepts future-dated replicas, from a source whose clock ran
+ * ahead. It must be before 2100, because version sequence numbers derive from the timestamp, and
+ * exceed the safe integer range in 2109.
  */
 const horizonDay = z.iso.date().refine((day) => day < '2100', 'a date before 2100');
 
@@ -38,12 +39,12 @@ const FAULTS: readonly Verdict[] = [
 export interface ComparisonTotals {
   /** True when no replica is pending, failed, missing, different, outdated or unverified. */
   readonly isEqual: boolean;
-  /** How many versions were requeued for replication; undefined if they were only compared. */
+  /** How many versions were requeued for replication; undefined if the call only reports. */
   readonly requested: number | undefined;
   readonly versions: Partial<Record<Verdict, number>>;
 }
 
-/** A call that streams each version lacking a verified, equal replica, then counts by verdict. */
+/** A call that streams the versions without a verified, equal replica, followed by totals. */
 type Comparison = Call<{ readonly destination: string } & (VersionVerdict | ComparisonTotals)>;
 
 export const REPLICATION_OPERATIONS = {
@@ -72,7 +73,7 @@ export const REPLICATION_OPERATIONS = {
   RepairCopies: writes(COMPARED, (call: Comparison, input) => compare(call, input, true)),
 };
 
-/** Runs a scan that queues a bucket's versions for replication. Does not wait for the copies. */
+/** Queues a bucket's existing or failed versions for replication, without awaiting the copies. */
 async function request(
   call: Call,
   input: Fields<typeof REQUEST>,

@@ -59,7 +59,7 @@ async function reportOf(
     oldest,
     /** Running curator scans that queue existing versions for replication. */
     scans,
-    /** Destinations whose `verify --repair` still runs, or was cut off. */
+    /** Destinations for which `replication verify --repair` was started but has not finished. */
     unrepaired: backlog.repair?.result ?? [],
   };
 }

@@ -14,8 +14,8 @@ const OTHER_AUTHORS = 'others';
 type Query = IndexQueries['ListChangeCounts'];
 
 /**
- * The overwrites and deletes of a bucket, in at most {@link STEPS_MAX} steps of whole minutes.
- * `changes` has one entry for each step and author that had any, oldest first.
+ * Returns a histogram of a bucket's overwrites and deletes, with at most {@link STEPS_MAX} time
+ * intervals. Its `changes` list the nonzero counts per interval and principal, oldest first.
  *
  * @throws StoreError INVALID_ARGUMENT
  */

@@ -23,7 +23,7 @@ export function requireTime(time: string): number {
   );
 }
 
-/** Finds the live bucket that matches `named`, or else a deleted one. @throws as `deletedBucket` */
+/** Finds a live bucket, or else a deleted one. @throws StoreError if none or several match */
 export async function bucketOrDeleted(
   call: WithMetadata,
   named: Named,

@@ -23,7 +23,7 @@ const ORDER = { bucket: text, to: text, prefix: keyText.default('') };
 type Rewind = ReturnType<typeof describe>;
 
 export const REWIND_OPERATIONS = {
-  /** Dry run of a point-in-time restore. Streams each key whose needed version no longer exists. */
+  /** Dry run of a point-in-time restore. Streams each key whose version of that time is gone. */
   PreviewRewind: reads(ORDER, async (call: Call<{ readonly gone: string }>, input) => {
     const { bucket, toMs, exactSinceMs } = await checkOrder(call, input);
     const query = { bucketId: bucket.bucketId, prefix: input.prefix, toMs, rewindMs: null };
@@ -53,12 +53,12 @@ export const REWIND_OPERATIONS = {
       return { ...rewind, exactSinceMs };
     },
   ),
-  /** The running or the last rewind; null when there was none. */
+  /** The bucket's running or last point-in-time restore; null if it never had one. */
   GetRewind: reads({ bucket: text }, async (call, { bucket }) => {
     const scan = await findRewind(call, await bucketNamed(call, bucket));
     return scan && describe(call, scan);
   }),
-  /** Stops the running rewind. Keys that were already rewound are not reverted. */
+  /** Stops the bucket's point-in-time restore. Keys that were already restored stay restored. */
   CancelRewind: writes({ bucket: text }, async (call, input) => {
     const bucket = await bucketNamed(call, input.bucket);
     while (!(await cancel(call, bucket))) await call.clock.sleep(CANCEL_RETRY_MS);
@@ -91,8 +91,8 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
   const forgottenMs = Math.max(...(await queryIndexGroups(call, 'GetForgottenTime', { bucketId })));
   if (toMs >= forgottenMs) return { bucket, toMs, exactSinceMs: null };
   if (bucket.versioning !== 'unversioned') return { bucket, toMs, exactSinceMs: forgottenMs };
-  // A key whose old versions are gone seems not to have existed at `toMs`, so restoring to that
-  // time would delete it. Without versioning, that could not be undone.
+  // With its history gone, a key seems not to have existed at `toMs`, so restoring to that time
+  // would delete it. This bucket is unversioned, so that deletion would be permanent.
   throw invalidArgument(
     'the bucket has no record of what was overwritten or deleted at that time',
     `choose ${exactDate(forgottenMs)} or a later time`,
@@ -100,8 +100,9 @@ async function checkOrder(call: Call, input: Fields<typeof ORDER>) {
 }
 
 /**
- * Rejects a rewind to a time whose versions are not all imported yet. A client may write a key
- * before its older versions arrive. The rewind would take that key for a new one, and delete it.
+ * Rejects a point-in-time restore to `toMs` if an import from another store may not have copied all
+ * versions up to that time. A key that a client wrote here before its older versions arrived would
+ * seem not to have existed at `toMs`, so the restore would delete it.
  */
 async function requireImportedHistory(call: Call, bucket: BucketRecord, toMs: number) {
   if (!isImporting(bucket) || bucket.versioning === 'unversioned') return;
@@ -130,7 +131,7 @@ function describe({ view, clock }: Call, scan: BucketScan<'rewind'>) {
   };
 }
 
-/** Waits for a rewind to finish. @throws StoreError BUCKET_NOT_FOUND, NOT_FOUND, TIMEOUT */
+/** Awaits a point-in-time restore. @throws StoreError BUCKET_NOT_FOUND, NOT_FOUND, TIMEOUT */
 async function awaitEnd(
   call: Call<Rewind>,
   begun: BucketScan<'rewind'>,

@@ -38,7 +38,7 @@ const PURGE = { ...BUCKET_OR_DELETED, key: keyText.min(1) };
 export const WINDOW_OPERATIONS = {
   /**
    * Sets how many days a bucket keeps overwritten and deleted versions: 0 for none, null for the
-   * cluster default. Shortening this period needs `yes`.
+   * cluster default. The caller must confirm a shorter period by setting `yes`.
    */
   SetRecoveryWindow: writes(
     { ...BUCKET_OR_DELETED, days: days.nullable(), yes: flag },
@@ -72,7 +72,7 @@ export const WINDOW_OPERATIONS = {
     },
   ),
   ListRecoveryWindows: reads({}, listWindows),
-  /** Restores a deleted bucket's settings. It is empty until a rewind restores its objects. */
+  /** Recreates a deleted bucket with its settings. Restoring its objects is a separate step. */
   UndeleteBucket: writes(UNDELETE, undelete),
   /** Erases a key's deleted and overwritten versions that are still recoverable. */
   PurgeKey: { ...writes(PURGE, purge), needsLocalCaller: true },
@@ -87,14 +87,17 @@ export function pendingWindows(call: Call): Documents<PendingWindow> {
   return new Documents(call, PENDING_WINDOW);
 }
 
-/** A change of how long deleted versions stay recoverable. `before` and `after` are in days. */
+/** A change of how long deleted versions stay recoverable, from `before` days to `after` days. */
 type WindowChange = RootCommands['RequestRecoveryWindow']['args'] & {
   readonly before: number;
   readonly after: number;
   readonly yes: boolean;
 };
 
-/** Sets how long deleted data stays recoverable. A remote caller's reduction takes effect later. */
+/**
+ * Sets how long deleted data stays recoverable. If the caller lacks the cluster secret, a reduction
+ * is delayed by the current period, so that a stolen access key cannot purge data early.
+ */
 async function changeWindow(call: Call, change: WindowChange, setNow: () => Promise<unknown>) {
   const { scope, before, after } = change;
   if (after < before && !change.yes)
@@ -116,7 +119,7 @@ async function changeWindow(call: Call, change: WindowChange, setNow: () => Prom
   return { days: after, dueMs: null };
 }
 
-/** Lists deleted buckets, and those that keep, or are set to keep, deleted versions recoverable. */
+/** Lists the buckets' recovery windows: how long each keeps deleted versions recoverable. */
 async function listWindows(call: Call) {
   const { accounts } = await readAccounts(call);
   const deleted = await call.metadata.queryRoot('ListDeletedBuckets', {});
@@ -161,7 +164,8 @@ async function undelete(call: Call, input: Fields<typeof UNDELETE>) {
     hint: 'give it a free name; the command takes that with --as',
   });
   if ((await call.metadata.queryRoot('GetBucket', { name })) !== null) throw taken;
-  // Unblock writes before undeleting: once the bucket is back, a failed call cannot be retried.
+  // Unblock writes first. If that failed after `UndeleteBucket`, a retry would find no deleted
+  // bucket, and writes would stay blocked.
   await overIndexGroups(call.view, (groups) =>
     mapLimited(groups, PARALLEL_MAX, (group) =>
       call.metadata.index(group, 'FenceBucket', { bucketId, isFenced: false, mark }),
@@ -189,7 +193,7 @@ async function purge(call: Call, { key, ...named }: Fields<typeof PURGE>) {
     const query: Listing['args'] = { ...address, from };
     const page = await metadata.queryIndex(group, 'ListKeptOfKey', query, { signal });
     const versions = page.versions.map(({ sequence, serial }) => ({ sequence, serial }));
-    // PurgeVersions may remove only some versions, so advance the cursor only on an empty page.
+    // PurgeVersions may stop early, so relist from the same cursor until the page is empty.
     if (versions.length > 0) {
       const args = { ...address, versions };
       purged = sumAmounts([purged, await metadata.index(group, 'PurgeVersions', args)]);

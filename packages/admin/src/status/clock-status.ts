@@ -20,7 +20,7 @@ export function summarizeClocks(statuses: readonly MetadataStatus[]) {
   };
 }
 
-/** Lists clock skews and jumps, except an apparent jump caused by the cluster having been off. */
+/** Lists clock skews and jumps. Omits a jump that is only the time the cluster was powered off. */
 export function clockProblems({ jump, skewed }: ClockSummary) {
   const skews = skewed.map(({ nodeId, skewMs }) => ({
     reason: `the clock of ${nodeId} is ${durationOf(skewMs)} ${skewMs > 0 ? 'ahead of' : 'behind'} the others`,
@@ -33,8 +33,8 @@ export function clockProblems({ jump, skewed }: ClockSummary) {
 }
 
 /**
- * Returns the notice that data expires late until the time that passed during a cluster downtime is
- * confirmed as real. Servers of release 1.0 send no `summary`.
+ * Warns that expiry is delayed because the clock advanced while the cluster was down, and the new
+ * time is not trusted yet. Servers of release 1.0 send no `summary`.
  */
 export function downtimeNotice(summary: ClockSummary | undefined): string[] {
   const jump = summary?.jump;

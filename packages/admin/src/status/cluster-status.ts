@@ -37,7 +37,7 @@ export interface ClusterResponses extends MetadataResponses {
   readonly outboxes: readonly { readonly group: string; readonly counts: OutboxCounts | null }[];
   /** Shards on unreadable disks, estimated from the other disks of their placement groups. */
   readonly unreadableShards: number | null;
-  /** Corrupt shards still in use, by disk. For an absent disk, all its corrupt shards count. */
+  /** Corrupt shards that objects still reference, by disk. No entry means none, or unknown. */
   readonly corruptShards: ReadonlyMap<DiskId, number>;
   readonly repairs: RepairSample | null;
   readonly repair: RepairRecord | null;
@@ -50,14 +50,14 @@ export interface ClusterResponses extends MetadataResponses {
 export type ClusterStatus = ReturnType<typeof summarizeCluster>;
 export type SlotWork = ReturnType<typeof slotWorkOf>;
 
-/** Counts shard slots that are backfilling or unreadable, which the repair queues do not show. */
+/** Counts the placement groups' shard positions that are moving to another disk or unreadable. */
 export function slotWorkOf(map: ClusterMap | null) {
   if (map === null) return { moving: 0, unreadable: 0, groupsWithoutSources: 0 };
   const degraded = unreadableSlots(map);
   return {
     moving: [...map.groups.values()].filter(({ backfill }) => backfill !== null).length,
     unreadable: sumOf(degraded.map(({ slots }) => slots.length)),
-    /** Placement groups with too few readable shard slots to rebuild the others. */
+    /** The number of placement groups with too few readable disks to rebuild missing shards. */
     groupsWithoutSources: degraded.filter(({ group }) => !canMove(map, group)).length,
   };
 }
@@ -74,7 +74,7 @@ export function servesAllData({ shardsMissing, durability }: ClusterStatus): boo
   return shardsMissing !== null && durability !== null && durability.losses.length > 0;
 }
 
-/** Builds the status from the responses. Pure. */
+/** Builds the cluster status from what the nodes have reported. Pure. */
 export function summarizeCluster(responses: ClusterResponses) {
   const { map, statuses, outboxes } = responses;
   const storage = map === null ? [] : storageNodes(map, statuses);
@@ -134,7 +134,7 @@ export function summarizeCluster(responses: ClusterResponses) {
 
 /**
  * Lists, per placement group, the shard positions whose disk is unreadable. Omits ONEZONE_IA groups
- * with no readable disk: that class need not survive a zone outage, and the group may be empty.
+ * with no readable disk, because that storage class need not survive a zone outage.
  */
 export function unreadableSlots(map: ClusterMap) {
   return unreadable.get(map, '', () => findUnreadableSlots(map));
@@ -259,8 +259,8 @@ function raftGroups(responses: MetadataResponses) {
 }
 
 /**
- * Counts each placement group once. A `degraded` one has a slot that cannot be written or is being
- * moved. A `reduced` one was opened while a node or zone was out, and its blobs will be re-striped.
+ * Counts placement groups by health. `reduced`: created during an outage with fewer shards than
+ * configured. `degraded`: any other with an unwritable disk or a running backfill.
  */
 function countGroups(map: ClusterMap | null) {
   const counts = { whole: 0, degraded: 0, reduced: 0 };

@@ -7,7 +7,7 @@ import type { RepairSample } from './durability-statement';
 /** Maximum repair queue entries to read from each index group. The rest are only counted. */
 const ENTRIES_MAX = 200;
 
-/** Reads each index group's oldest queued repairs and their objects. Null if one is unreachable. */
+/** Samples the oldest entries of each index group's repair queue. Null if any query fails. */
 export async function collectRepairs(
   { metadata, view }: ClusterAccess,
   indexGroups: readonly string[],

@@ -76,7 +76,7 @@ async function countUnreadableShards(
   return counts.every((count) => count !== null) ? sumOf(counts) : null;
 }
 
-/** Returns shard counts by readable disk of `groups`, then by group. Null for a silent disk. */
+/** Returns disk id → placement group id → shard count. An unresponsive disk maps to null. */
 export async function countShardsOn(
   storage: ClusterAccess['storage'],
   map: ClusterMap,

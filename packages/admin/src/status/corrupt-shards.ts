@@ -7,7 +7,7 @@ import type { MetadataStatus } from '@azimuth/records';
 import { IN_TIME, PARALLEL_MAX } from '../cluster-access';
 import type { ClusterAccess } from '../cluster-access';
 
-/** Limit per disk on the corrupt shards that are checked for belonging to an existing object. */
+/** Most corrupt-shard reports fetched per disk. At this limit, the disk's count is unknown. */
 const FINDINGS_MAX = 1_000;
 
 /**
@@ -25,7 +25,7 @@ export async function countCorruptShards(
     async ({ diskId, node }) => {
       const findings = await cluster.storage.findingsOf(node, diskId, FINDINGS_MAX);
       if (findings === null || findings.length >= FINDINGS_MAX) return null;
-      // A shard with a corrupt index entry has an unknown placement group. Assume it is in use.
+      // Keep the shards that belong on this disk, and those whose placement group is unknown.
       const inPlace = findings.filter(
         ({ pgId, shardIndex }) => (map.groups.get(pgId)?.slots[shardIndex] ?? diskId) === diskId,
       );

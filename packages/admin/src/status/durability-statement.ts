@@ -53,7 +53,7 @@ export interface DurabilityInputs extends MetadataResponses {
 export interface RepairSample {
   readonly entries: readonly OutboxEntry[];
   readonly total: number;
-  /** Bucket and key by blob id. */
+  /** The object to which each blob belongs, by blob id. */
   readonly objects: ReadonlyMap<string, { readonly bucket: string; readonly key: string }>;
 }
 
@@ -101,7 +101,7 @@ export function stated(losses: SurvivedLosses): LossStatement {
   return { losses, survives: describeLosses(losses) };
 }
 
-/** The zone and node failures that every one of `parts` survives. */
+/** Combines fault tolerance statements into one: the failures that all of them survive. */
 export function weakestOf(parts: readonly LossStatement[]): LossStatement {
   return stated(weakestLosses(parts.map(({ losses }) => losses)));
 }
@@ -155,8 +155,8 @@ const RISK_RANK = { lost: 0, 'at-risk': 1, degraded: 2, none: 3 } as const;
 
 /** The placement groups below normal protection, weakest first. */
 function degradedGroups(map: ClusterMap, kinds: readonly Kind[]) {
-  // A reduced-redundancy placement group is listed as degraded only while it takes writes. After
-  // that, its blobs are reported separately, as waiting to be rewritten at full redundancy.
+  // `isReduced` groups take writes with less redundancy during an outage. Once sealed, they are not
+  // listed for that: their blobs are reported separately, as waiting to be rewritten.
   const isBelow = ({ backfill, isReduced, state, slots }: PlacementGroup): boolean =>
     backfill !== null ||
     (isReduced && state === 'active') ||
@@ -182,10 +182,7 @@ function groupAtRisk(map: ClusterMap, group: PlacementGroup) {
   };
 }
 
-/**
- * The blobs that wait for repair, weakest first. Skips those whose placement group has left the
- * cluster map: the curator is migrating them, so their state is unknown.
- */
+/** The blobs awaiting repair, most at risk first. Skips those of unknown placement groups. */
 export function degradedBlobs(map: ClusterMap, { entries, objects }: RepairSample) {
   return entries
     .flatMap(({ blob, shardIndexes }) => {

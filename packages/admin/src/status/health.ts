@@ -12,7 +12,7 @@ import type { OutageStatus } from './outages';
 export interface Health {
   /** `unavailable`: some requests fail. `degraded`: all work, but something is wrong. */
   readonly level: 'healthy' | 'degraded' | 'unavailable';
-  /** What the cluster survives now, or what fails. */
+  /** Says which failures the cluster can still tolerate or, if unavailable, what is failing. */
   readonly summary: string;
   /** The worst problem or, in a healthy cluster, what limits its fault tolerance. */
   readonly reason: string;
@@ -37,7 +37,6 @@ export interface CheckedStatus extends ClusterStatus {
 
 const PROBLEMS_MAX = 10;
 const RECOVERY = 'see docs/operations/recovery.md';
-/** Appended to advice to start a server, as only its own output says why it refuses to start. */
 const IF_REFUSED = 'and read what it prints if it refuses';
 
 export function healthOf(status: CheckedStatus): Health {
@@ -139,7 +138,7 @@ function diskAdvice(id: string, state: string): string {
   if (state === 'full')
     return 'add disks, or delete objects: their space is free after the grace period, 10 minutes by default';
   const remove = `and then run \`azimuth disk remove ${id}\``;
-  // A fenced disk is still readable, and may have the only copy of its shards.
+  // Drain a fenced disk before pulling it: it is still readable, and may hold a shard's only copy.
   return state === 'fenced'
     ? `add a disk to that server, run \`azimuth disk replace ${id} --wait\`, restart the server without the old disk, ${remove}`
     : `replace it, wait for the rebuild, ${remove}`;
@@ -239,7 +238,7 @@ function workOf(status: CheckedStatus): Problem[] {
       'see `azimuth status --verbose`',
     ),
     ...when(missing > 0, `${counted(missing, 'shard')} missing`, wait),
-    // A two-zone cluster does not heal this by itself. `limitOf` advises it to add a zone.
+    // With two zones, waiting does not restore these blobs' redundancy: that needs a third zone.
     ...when(
       backlog.restripeEntries > 0 && zones.length !== 2,
       `${blobs} to re-stripe after an outage`,

@@ -28,7 +28,7 @@ export async function previewLoss(call: Call, input: FailureDomain) {
   return afterLoss({ ...responses, map, repairs }, domain, empty);
 }
 
-/** The ONEZONE_IA placement groups in a failure domain whose disks all report no shards. */
+/** Returns the ids of the ONEZONE_IA placement groups in `domain` that are known to be empty. */
 async function emptyGroups({ storage }: Call, map: ClusterMap, domain: FailureDomain) {
   const lost = new Set(disksOfScope(map, domain).map(({ diskId }) => diskId));
   const groups = [...map.groups.values()].filter(

@@ -22,7 +22,7 @@ export interface OutageStatus {
    * its shards start to be rebuilt elsewhere, 0 if they have, or null if that is not automatic.
    */
   readonly leftMs: number | null;
-  /** The node's number of recent failures if `reason` is `hold-down`; otherwise null. */
+  /** For a node kept out of service for flapping, how often it failed recently; otherwise null. */
   readonly downs: number | null;
   /** Approximate bytes stored in this zone or node; null when no node reports its usage. */
   readonly bytes: number | null;
@@ -92,8 +92,8 @@ function disksOf(map: ClusterMap, nodes: readonly StorageNodeEntry[]): string[] 
 }
 
 /**
- * Sums the used bytes of the nodes' disks. A new leader has no reports from nodes that were already
- * out, so we assume the average of the other disks.
+ * Sums the used bytes of the nodes' disks, as reported to the leader. A disk without a report
+ * counts as the average of those with one. Null if there are no reports at all.
  */
 function usedBytes(
   map: ClusterMap,

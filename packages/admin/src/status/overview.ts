@@ -13,19 +13,19 @@ import { isOnServer } from './loss-preview';
 /** Cache TTL of the overview, by health level. A node failure invalidates the cache at once. */
 const CACHE_TTL_MS = { healthy: 20_000, degraded: 2_000, unavailable: 2_000 };
 const ACTIVITY_TTL_MS = 10_000;
-/** The replication lag is cached for `least` + `ofBucket` × buckets: each bucket costs queries. */
+/** Cache TTL of the replication lag report: `least`, plus `ofBucket` for each bucket queried. */
 const LAG_TTL_MS = { least: 20_000, ofBucket: 500 };
 /** Timeout for reading the replication lag, so that it cannot delay the overview. */
 const LAG_WAIT_MS = 2_000;
 
-/** A result that all callers share until it expires or its cache key (`stamp`) changes. */
+/** Caches the result of one async read until its TTL ends or a caller passes another cache key. */
 class CachedResult<Result> {
   #known: { readonly result: Promise<Result>; readonly stamp: string; untilMs: number } | undefined;
 
   get(clock: Clock, stamp: string, read: () => Promise<Result>, ttlMs: (result: Result) => number) {
     const { untilMs = 0 } = this.#known ?? {};
     const isCurrent = this.#known?.stamp === stamp && clock.monotonicMs() < untilMs;
-    // Share a read in flight (`untilMs` is Infinity), even if the cache key has changed.
+    // Run only one read at a time: `untilMs` is Infinity while one is in flight.
     if (this.#known !== undefined && (isCurrent || untilMs === Infinity)) return this.#known.result;
     const known = { result: read(), stamp, untilMs: Infinity };
     known.result.then(

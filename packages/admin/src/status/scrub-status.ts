@@ -33,7 +33,6 @@ export function summarizeScrub(map: ClusterMap, responses: readonly DiskScrubPro
     const ends = byDisk.map(({ lastCompleteMs }) => lastCompleteMs).filter((ms) => ms !== null);
     return {
       zone,
-      /** Number of disks that are not lost. `disksUnknown` counts those without a report. */
       disks: disks.length,
       disksUnknown: disks.length - byDisk.length,
       share: totalBytes === 0 ? 1 : doneBytes / totalBytes,

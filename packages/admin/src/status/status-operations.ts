@@ -56,8 +56,8 @@ export const STATUS_OPERATIONS = {
     }),
   ),
   /**
-   * Lets the curator read every shard. With `wait`, it reports the state of the repair each second.
-   * `shardsMissing` is null when it has not waited for the end.
+   * Starts a background check of every shard. With `wait`, streams repair progress each second.
+   * Returns the number of missing shards, or null if the call ends before the check does.
    */
   VerifyAllShards: writes(
     { wait: flag, timeLimitSeconds },

@@ -65,11 +65,11 @@ export interface PlanRequest {
   readonly hardware: Hardware;
   readonly conditions: OperatingConditions;
   readonly repairSpeedFrom: 'assumed' | 'given' | 'measured';
-  /** The profiles to compare. Empty selects the default profiles that fit. */
+  /** The k+m profiles to compare. If empty, all built-in ones that `hardware` can support. */
   readonly profiles: readonly Profile[];
 }
 
-/** Computes the forecasts, cheapest layout first. Pure. */
+/** Forecasts each erasure profile's durability and availability, cheapest profile first. */
 export function planLayouts(request: PlanRequest) {
   const { hardware, conditions, repairSpeedFrom, profiles } = request;
   const wanted = profiles.length === 0 ? CANDIDATES : profiles;
@@ -91,8 +91,8 @@ export function planLayouts(request: PlanRequest) {
 }
 
 /**
- * Forecasts the durability of single-zone storage. Its k+m scheme depends on the multi-zone one, so
- * each result lists in `beside` which of `profiles` lead to it.
+ * Forecasts the durability of single-zone storage, whose k+m scheme is derived from a multi-zone
+ * scheme in `profiles`. Each result's `beside` field names the schemes that it was derived from.
  */
 function forecastOneZone(profiles: readonly Profile[], { hardware, conditions }: PlanRequest) {
   const found = new Map<string, { readonly profile: Profile; readonly beside: string[] }>();

@@ -20,7 +20,7 @@ import type { Call, Fields } from '../operation';
 const POLL_MS = 500;
 const CHANGE_TIMEOUT_MS = 300_000;
 const HALT_TIMEOUT_MS = 2_000;
-/** Time for followers to apply a commit: the next heartbeat, and then their next tick. */
+/** How long to wait for Raft followers to learn of a commit and apply it. */
 const SETTLE_MS = 500;
 
 const port = z.int().min(1).max(65_535);
@@ -54,7 +54,7 @@ export const METADATA_OPERATIONS = {
   SkipLogEntry: withoutQuorum(writes(ENTRY, skipEntry)),
 };
 
-/** Lists the nodes that the root leader knows or, without one, the first node that responds. */
+/** Lists the metadata nodes. The list comes from the root leader, or else from any live node. */
 async function listNodes(call: Call) {
   const responses = await queryMetadataNodes(call);
   const { statuses } = responses;
@@ -143,7 +143,7 @@ function transferLeaders({ metadata }: Call, input: Fields<typeof LEADERS>) {
   return metadata.intend({ kind: 'lead', ...domain, mayLead }, input.dryRun, IN_TIME);
 }
 
-/** Skips the entry on which a Raft group halted; with `all`, also later ones that fail alike. */
+/** Skips the entry on which a Raft group halted. `all` repeats while the same error recurs. */
 async function skipEntry(call: Call<HaltedGroup>, { group, index, all }: Fields<typeof ENTRY>) {
   const findHalt = async (): Promise<HaltedGroup | undefined> => {
     const { statuses } = await queryMetadataNodes(call, HALT_TIMEOUT_MS);

@@ -32,7 +32,7 @@ const PLAN = {
   repairBytesPerSecond: z.number().positive().optional(),
   /** Time to measure the speed of running repairs; 0 does not measure. */
   measureSeconds: z.int().nonnegative().default(0),
-  /** Admin URLs of the curators whose repair speed is measured. Requires the cluster secret. */
+  /** Admin URLs of the curators to measure. Only callers with the cluster secret may set this. */
   curatorUrls: z.array(text).optional(),
 };
 

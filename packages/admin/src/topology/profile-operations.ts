@@ -23,7 +23,7 @@ const CHANGE = { profile, wait: flag };
 /** Conversion progress: how many placement groups still have another erasure profile. */
 export interface ConversionStep {
   readonly groupsLeft: number;
-  /** Describes the lack of free space that blocks re-encoding; null if there is none. */
+  /** Describes the lack of free space that blocks re-encoding; null if space suffices. */
   readonly obstacle: string | null;
 }
 
@@ -59,7 +59,10 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
   return forecast;
 }
 
-/** Reports re-encoding progress. @throws StoreError INVALID_ARGUMENT if `to` is superseded */
+/**
+ * Reports progress until all data is re-encoded with the erasure profile `to`.
+ * @throws StoreError INVALID_ARGUMENT if the profile is changed again meanwhile
+ */
 async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
   /** The progress last reported. Null until our cluster map shows the new erasure profile. */
   let last: ConversionStep | null = null;

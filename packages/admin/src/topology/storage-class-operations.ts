@@ -17,7 +17,7 @@ const SETTINGS = {
 };
 
 export const STORAGE_CLASS_OPERATIONS = {
-  /** Lists the storage classes. `daySeconds` is the day length for lifecycle rules and restores. */
+  /** Lists the storage classes, and the configurable length of a lifecycle day (`daySeconds`). */
   ListStorageClasses: reads({}, ({ view }) => {
     const classes = [...STORAGE_CLASSES].map(([name, { isArchive, spread }]) => {
       const { settings, pool, disks } = mapOfClass(view.map(), name);

@@ -97,10 +97,7 @@ export async function commitChange(
   }
 }
 
-/**
- * Warns about the metadata nodes on a drained server or zone. A drain moves only shards, and a Raft
- * group stops when two of its three voters are gone. Pure.
- */
+/** Warns that a drain leaves metadata nodes in place, so a shutdown could break a quorum. Pure. */
 export function warningsOf(
   metadataNodes: readonly Pick<KnownMetadataNode, 'nodeId' | 'zone'>[],
   { scope, name, kind }: TopologyChange,
@@ -125,8 +122,8 @@ export function disksOfScope(
 }
 
 /**
- * Computes the progress of a change from the map only, so that a command can resume at any time.
- * `isDone` also means that the disks may be removed, or that the zone may be switched off. Pure.
+ * Computes the progress of a change from the cluster map only, so a command can resume at any time.
+ * Once the result has `isDone`, drained disks may be removed, or a zone in maintenance powered off.
  */
 export function progressOf(map: ClusterMap, change: TopologyChange) {
   const isSeen =
@@ -138,7 +135,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   const leaves = change.kind !== null && change.kind !== 'maintenance';
   const slotsLeft = leaves
     ? groups
-        // Skip placement groups that are lost with their zone: their shards cannot move.
+        // Skip single-zone placement groups that have lost too many disks to be rebuilt.
         .filter((group) => !isLostInZone(map, group))
         .flatMap(({ slots }) => slots)
         .filter((diskId) => ids.has(diskId)).length
@@ -155,7 +152,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   };
 }
 
-/** True if an active replicated placement group avoids these disks. It can take any write. */
+/** True if writes can go to an active, replicated placement group with none of the disks `ids`. */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));

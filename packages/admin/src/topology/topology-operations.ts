@@ -55,7 +55,7 @@ export const TOPOLOGY_OPERATIONS = {
     const { moves, stuck, opened, emptied, lost, meanwhile, problems, warnings } = forecast;
     return { change, moves, stuck, opened, emptied, lost, meanwhile, problems, warnings };
   }),
-  /** Commits a change. With `wait`, it reports the progress until the change is complete. */
+  /** Changes a disk, node or zone. With `wait`, reports progress until the change is complete. */
   ChangeTopology: writes(FOLLOWED_CHANGE, changeTopology),
   /** Registers a zone, unless the cluster knows it. */
   AddZone: writes(
@@ -75,7 +75,8 @@ export const TOPOLOGY_OPERATIONS = {
     await setZoneMayLead(call, zone, false);
   }),
   ResumeZone: writes({ zone: text }, async (call, { zone }) => {
-    // End the maintenance last: an interrupted upgrade resumes only a zone still in maintenance.
+    // Allow Raft leaders before ending the maintenance. If interrupted in between, the upgrade
+    // repeats this operation only if the zone is still in maintenance.
     await setZoneMayLead(call, zone, true);
     await commitChange(call, { scope: 'zone', name: zone, kind: null });
   }),

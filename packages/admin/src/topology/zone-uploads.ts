@@ -12,7 +12,7 @@ export interface ZoneUploads {
   readonly openUploads: number;
   /** Number of nodes that are up, but did not report their open uploads. */
   readonly silentNodes: number;
-  /** True if the wait timed out before all uploads were known to be finished. */
+  /** True if `waitForUploads` timed out before all uploads were known to be finished. */
   readonly isGivenUp: boolean;
 }
 

@@ -19,7 +19,7 @@ const READ_SIZE = 1_000;
 
 interface RecordFilter {
   passes(key: Buffer, content: Buffer): boolean;
-  /** Given a rejected key, returns the key to seek to, or null to continue sequentially. */
+  /** After `passes` has rejected `key`, returns the key to seek to; null for the next record. */
   skipFrom(key: Buffer): Buffer | null;
 }
 
@@ -45,7 +45,7 @@ export class CheckedStore {
   #reads: Map<string, Buffer | null> | null = null;
   #digestHigh = 0;
   #digestLow = 0;
-  /** Filters the records of every range reader that is opened after it is set. */
+  /** Filters the records of range reads. A change does not affect readers that are already open. */
   filter: RecordFilter | null = null;
 
   constructor(store: KeyValueStore) {
@@ -96,7 +96,7 @@ export class CheckedStore {
     this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
-  /** Buffers a write that may differ between replicas: the digest that they compare omits it. */
+  /** Like `put`, for a value that may differ between replicas. Divergence checks ignore it. */
   putUnchained(key: Buffer, content: Uint8Array): void {
     this.#changes.set(key.toString('latin1'), { key, value: withChecksum(key, [content]) });
   }
@@ -106,7 +106,7 @@ export class CheckedStore {
     this.#changes.set(key.toString('latin1'), { key, value: null });
   }
 
-  /** Drops unwritten changes, because the store below was replaced. */
+  /** Drops the buffered changes. Call it when the underlying store's content is replaced. */
   discard(): void {
     this.#changes.clear();
     this.#reads = null;

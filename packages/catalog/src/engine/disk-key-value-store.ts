@@ -140,14 +140,14 @@ export class DiskKeyValueStore implements KeyValueStore {
   }
 
   /**
-   * Runs a compaction in the background, which frees the space of deleted records. Without it,
-   * LevelDB frees the space only when it writes new records there.
+   * Starts a background compaction to free the space of deleted records, which LevelDB otherwise
+   * does only when their key range gets new writes. Poll it: it returns true once finished.
    */
   reclaim(): Promise<boolean> {
     const state = this.#compaction;
     this.#compaction = state === 'done' ? 'none' : 'running';
     if (state === 'none') {
-      // A failed compaction changes nothing. The next write reports a real problem.
+      // Ignore errors: no data is changed, and a lasting fault will also fail the next write.
       void this.#database
         .compact()
         .catch(() => undefined)
@@ -161,8 +161,8 @@ export class DiskKeyValueStore implements KeyValueStore {
     try {
       markStoreCorrupt(this.#files, this.#directory);
     } catch (error) {
-      // The next startup still rebuilds the store: either `close` manages to mark it as corrupt, or
-      // `close` fails, which counts as an unclean shutdown.
+      // If a lack of resources prevents writing the mark, `close` tries again. If that fails too,
+      // the shutdown is unclean. Either way, the next startup rebuilds the store.
       if (!isResourceExhaustion(error)) throw error;
     }
   }

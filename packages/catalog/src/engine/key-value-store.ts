@@ -4,7 +4,7 @@ import type { IndexQueries } from '@azimuth/records';
 
 /** One change of an atomic write; a null value deletes the key. */
 export interface KeyValueOperation extends KvOperation {
-  /** True if the key is known to have a value already, whose space the store can then free. */
+  /** True if this overwrites a value. Tells the store to look up the old one and free its space. */
   readonly isReplacement?: boolean;
 }
 
@@ -33,17 +33,17 @@ export interface StoreFiles {
   /** Lists the files of a consistent checkpoint. Must not run concurrently with a write. */
   list(): Promise<readonly StateFile[]>;
   restore(files: readonly KeptFile[]): Promise<void>;
-  /** Checks the files for corruption that record checksums cannot detect. */
+  /** Checks what record checksums do not cover, such as LevelDB's manifest and table indexes. */
   verify(): Promise<void>;
   flush(): Promise<void>;
   isRewritten(name: string): boolean;
 }
 
 /**
- * The ordered store for a state machine's records. Callers must verify what they read. It need not
- * be durable while open, because a snapshot and the log can restore everything. But a write must
- * never be visible in part, not even after a crash. Every read and write may throw StoreError
- * STATE_CORRUPT.
+ * The ordered store for a state machine's records. Reads may return corrupt data undetected, so
+ * callers need their own checksums. Writes need not be durable before `close`, because a Raft
+ * snapshot and the log can restore everything. But a write must never be visible in part, not even
+ * after a crash. Every read and write may throw StoreError STATE_CORRUPT.
  */
 export interface KeyValueStore {
   get(key: Buffer): Buffer | undefined;

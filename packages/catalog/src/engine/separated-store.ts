@@ -21,7 +21,7 @@ import {
 } from './value-files';
 import type { FoundValue, LargeValue, ValueFile, ValueReference } from './value-files';
 
-/** First key byte of the records that may hold inline data: of an object, or of a part. */
+/** Database key prefixes of the records that may hold object data: bodies and upload parts. */
 const BODY_KIND = 'd'.charCodeAt(0);
 const PART_KIND = 'p'.charCodeAt(0);
 const VALUE_BYTES_MIN = 512;
@@ -29,7 +29,7 @@ const VALUE_BYTES_MIN = 512;
 const COLLECT_BYTES_MAX = 256 * 1024;
 /** Number of garbage collection steps in one `reclaim` call. Log entries wait during the call. */
 const RECLAIM_STEPS = 32;
-/** Bytes read per search for inline object data to move to blobs. Raft apply waits for it. */
+/** Bytes read per step of the scan for old inline object data. Each step blocks Raft apply. */
 const OLD_BODIES_BYTES = 512 * 1024;
 
 const INLINE_TAG = 0;
@@ -37,7 +37,7 @@ const REFERENCE_TAG = 1;
 const INLINE = Buffer.from([INLINE_TAG]);
 const REFERENCE = Buffer.from([REFERENCE_TAG]);
 
-/** One record per value file, sorted last: [FF][file u32] → [end offset u48, live bytes u48]. */
+/** The keys of one record per value file: [FF][file u32] → [end offset u48, live bytes u48]. */
 const FILE_RECORDS: KeyRange = { from: Buffer.from([0xff]), to: Buffer.alloc(6, 0xff) };
 const FILE_RECORD_BYTES = 12;
 const FORMAT_KEY = Buffer.from([0xff, 0, 0, 0, 0]);
@@ -61,8 +61,8 @@ export interface SeparatedStoreOptions {
  *    hard links to the files, and syncs them.
  * F2 A file is removed only after a scan of its records, or clearing the store, has proved it
  *    unreferenced, and all readers opened before that proof are closed.
- * F3 The number of live bytes of a file is written with every change to the file. It only decides
- *    which files are worth a scan.
+ * F3 Each file's count of live bytes is stored with every change. It is only a hint that selects
+ *    the files for the scan in F2, so a wrong count cannot lose data.
  */
 export class SeparatedStore implements KeyValueStore {
   readonly #base: KeyValueStore;
@@ -71,10 +71,10 @@ export class SeparatedStore implements KeyValueStore {
   /** The open readers, oldest first, each with the number of readers created before it. */
   readonly #readers = new Map<RangeReader, number>();
   #readersMade = 0;
-  /** Unreferenced files, oldest first. Each stays while a reader that could see it is open. */
+  /** Files without live values, oldest first. Each is deleted once no open reader can need it. */
   #emptied: ValueFile[] = [];
   readonly #touched = new Set<ValueFile>();
-  /** File number and offset at which the oldest-first scan of inline object data resumes. */
+  /** Where `nextOldBodies` continues reading: a file number, and an offset in that file. */
   #walk = { number: 0, offset: 0 };
   #scan: { readonly file: ValueFile; offset: number } | null = null;
 
@@ -107,7 +107,7 @@ export class SeparatedStore implements KeyValueStore {
 
   async #restore(base: StoreFiles, files: readonly KeptFile[]): Promise<void> {
     await this.clear();
-    // F1: link the files with the large values first, because the base store points into them.
+    // Restore the files of large values first, because records in `base` point into them (F1).
     await this.#files.link(files.filter(({ name }) => isValueFile(name)));
     await base.restore(files.filter(({ name }) => !isValueFile(name)));
     if (!(await this.#load())) throw new StoreError('STATE_CORRUPT', { store: 'values' });
@@ -127,7 +127,8 @@ export class SeparatedStore implements KeyValueStore {
         batch.push(operation);
         continue;
       }
-      // Releasing the key's old value costs a read, so do it only if the key may already exist.
+      // Marking the old value's space as free costs a read, so do it only where there may be one:
+      // for a delete, a multipart part (which can be uploaded again), or a known overwrite.
       if (value === null || key[0] === PART_KIND || operation.isReplacement === true)
         this.#forget(key);
       if (value === null) batch.push({ key, value });
@@ -182,7 +183,7 @@ export class SeparatedStore implements KeyValueStore {
     for (const file of this.#files.all()) await this.#files.remove(file);
   }
 
-  /** Garbage-collects value files for up to `RECLAIM_STEPS` steps. Returns true when finished. */
+  /** Does a bounded amount of work to free deleted values' space. Returns true when finished. */
   async reclaim(): Promise<boolean> {
     this.#files.sealIf((file) => isMostlyGarbage(file));
     for (let step = 0; step < RECLAIM_STEPS; step += 1) {
@@ -208,7 +209,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Loads each value file's size and live bytes. False if the database is new or corrupt. */
+  /** Loads the usage of the files that hold large values. False if the store is new or corrupt. */
   async #load(): Promise<boolean> {
     try {
       if (this.#base.get(FORMAT_KEY)?.equals(FORMAT) !== true) return false;
@@ -240,7 +241,7 @@ export class SeparatedStore implements KeyValueStore {
     } finally {
       await reader.close();
     }
-    // A value file without a metadata record is a crash leftover, possibly torn. Treat it as empty.
+    // A file whose length was never recorded is a crash leftover, possibly torn. Treat it as empty.
     for (const file of unknown) file.endOffset = FILE_HEADER_BYTES;
   }
 
@@ -282,7 +283,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Writes `batch` atomically with the size and live bytes of each file that it affects (F3). */
+  /** Writes `batch` atomically with the new size and live bytes of each changed value log file. */
   async #writeBase(batch: KeyValueOperation[]): Promise<void> {
     for (const file of this.#touched) {
       const value = Buffer.allocUnsafe(FILE_RECORD_BYTES);
@@ -335,8 +336,8 @@ export class SeparatedStore implements KeyValueStore {
   #nextScan(): { readonly file: ValueFile; offset: number } | null {
     for (const file of this.#files.all()) {
       if (file.emptiedAt !== null || this.#files.isActive(file)) continue;
-      // Do not compact the file that `nextOldBodies` is scanning for old objects to move to storage
-      // nodes. It judges age by file order, so objects copied to the newest file would look new.
+      // Do not compact the file in which `nextOldBodies` is looking for old inline object data. It
+      // judges age by file order, and compaction would move that data to the newest file.
       if (file.number === this.#walk.number && this.#walk.offset < file.endOffset) continue;
       if (isMostlyGarbage(file)) return { file, offset: 0 };
     }

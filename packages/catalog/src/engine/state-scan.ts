@@ -21,9 +21,9 @@ interface StateScanOptions {
  * to compare. Hashing changes as they are applied is not enough: LevelDB may later lose a record or
  * return an older one without failing any checksum.
  *
- * C1 Replicas must scan at the same log index. So a scan begins just before an entry whose
- *    timestamp falls in a new interval of `periodMs`. An idle group's state does not change, so its
- *    scan may begin at any moment.
+ * C1 Replicas must scan at the same log index. They all see the same entry timestamps, so each
+ *    begins just before the first entry of a new interval of `periodMs`. An idle group's state does
+ *    not change, so its scan may begin at any moment.
  * C2 A scan reads the applied index from the same snapshot as the records, so the two match.
  */
 export class StateScan {
@@ -43,13 +43,13 @@ export class StateScan {
     return this.#recent;
   }
 
-  /** True if two consecutive log entries' times fall in different intervals of `periodMs` (C1). */
+  /** True if a new scan period begins between the timestamps of two consecutive entries (C1). */
   isDue(beforeMs: number, afterMs: number): boolean {
     const { periodMs } = this.#options;
     return Math.floor(beforeMs / periodMs) !== Math.floor(afterMs / periodMs);
   }
 
-  /** Opens a snapshot view for the next scan. Does nothing while an earlier scan is pending. */
+  /** Takes a snapshot of all records for `read` to hash, unless the last one is not yet hashed. */
   begin(): void {
     if (this.#open !== null || this.#isReading) return;
     this.#open = this.#records.range(ALL_RECORDS, null);

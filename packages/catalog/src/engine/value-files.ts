@@ -11,7 +11,7 @@ export interface ValueReference {
   readonly file: number;
   readonly offset: number;
   readonly sizeBytes: number;
-  /** The checksum of key and content, copied from the last four bytes of the stored value. */
+  /** The CRC-32C of the key and content. The stored value ends with the same CRC. */
   readonly checksum: number;
 }
 
@@ -35,17 +35,17 @@ export interface ValueFile {
   /** Bytes of records that the store refers to. */
   liveBytes: number;
   /**
-   * Null while the store references the file. Afterwards, the number of readers created until then.
-   * Those may still read the file, so it is deleted only once they have all closed.
+   * Null while the store references the file. When the last reference goes, this is set to the
+   * count of readers opened so far. The file is deleted once all of those readers have closed.
    */
   emptiedAt: number | null;
 }
 
 /**
  * Append-only files of large values, `values-<number>`. Little-endian: magic(8) · number u32 ·
- * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. Only the
- * process that created a file appends to it. A file found at startup may also be part of a
- * snapshot, even of one received from another node.
+ * CRC32C of both u32, then records: key length u32 · value length u32 · key · value. A file found
+ * at startup is never appended to, because it may also be part of a snapshot, even of one received
+ * from another node.
  */
 export class ValueFiles {
   readonly #disk: LogDisk;
@@ -91,7 +91,7 @@ export class ValueFiles {
     this.#lastNumber = Math.max(this.#lastNumber, number);
   }
 
-  /** The value files that database records may still point into. */
+  /** Lists the files that may still hold a value that the database references. */
   list(): readonly StateFile[] {
     const used = this.all().filter((file) => file.emptiedAt === null && usedBytes(file) > 0);
     return used.map(({ number, endOffset }) => {

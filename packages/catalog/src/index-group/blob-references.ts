@@ -49,7 +49,7 @@ export class BlobReferences {
   }
 
   /**
-   * Checks that the blobs may be committed under the key, before anything is changed.
+   * Checks that the object `at` may reference `blobs`. None may be created before `blobFenceMs`.
    *
    * @throws StoreError INVALID_ARGUMENT
    */
@@ -137,7 +137,8 @@ export class BlobReferences {
       if (pair === undefined) break;
       const { blobId } = decodeBlobReference(pair[1]).blob;
       slot = indexSlotOfBlob(blobId);
-      // Ids sort by hash slot, then time. An older blob is in a later slot, so seek again there.
+      // Blob ids sort by hash slot, then time. If this blob is too old, the seek has run past its
+      // slot into the start of a later one. Seek to `fromMs` within that slot.
       if (createdMsOfBlob(blobId) < fromMs) continue;
       firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));
       slot += 1;
@@ -181,7 +182,7 @@ export function checkSize(
   }
 }
 
-/** @throws StoreError INVALID_ARGUMENT for plaintext with a key, or ciphertext without one */
+/** @throws StoreError INVALID_ARGUMENT unless attributes and data agree on being encrypted */
 export function checkEncryption(
   { encryption }: Pick<VersionAttributes, 'encryption'>,
   { streams }: CommittedData,

@@ -28,11 +28,11 @@ export interface BucketUsage {
   readonly uploads: number;
   readonly recoveryPoints: RecoveryPoints;
   /**
-   * The latest ordering timestamp of any version deleted by id. New versions must sort after it,
-   * because other regions may still have that version (O2).
+   * The latest sort timestamp of any version deleted by id. New versions must get a later one, or
+   * they would not become current in a region that still has the deleted version (O2).
    */
   readonly deletedMs: number;
-  /** The number of the Raft group's last split when usage was counted. Splits force a recount. */
+  /** The Raft group's latest split when usage was counted. The next one makes the counts stale. */
   readonly split: number;
   /** The bucket's byte count. Absent until the `StartMeter` command enables counting. */
   readonly meter?: Meter | undefined;
@@ -43,9 +43,9 @@ export interface BucketUsage {
    * the largest such gap, so a read as of time t can skip versions ordered after t + `leadMs`.
    */
   readonly leadMs: number;
-  /** When a version was last removed without a trace. Reads as of earlier times may miss it. */
+  /** When a version was last purged for good. Point-in-time reads before then may be incomplete. */
   readonly forgottenMs: number;
-  /** When a replicated or imported version last arrived. Only those can arrive out of order. */
+  /** When the bucket last received a version by replication or import. */
   readonly replicaMs: number;
   /** Whose size quota pays for the bucket's metadata. While null, metadata is not counted. */
   readonly payer: Payer | null;
@@ -101,7 +101,7 @@ interface UsageChange {
   readonly uploads?: number;
   readonly bytes?: number;
   readonly kept?: Amount;
-  /** Bounds for point-in-time reads. This and `forgottenMs` merge by maximum, not by addition. */
+  /** The bucket's stored `leadMs` and `forgottenMs` are raised to these values, not added to. */
   readonly leadMs?: number;
   readonly forgottenMs?: number;
   /** Set if the added version was replicated from another region. */
@@ -136,7 +136,7 @@ export class BucketUsageStore {
     return usage;
   }
 
-  /** If `usage` predates the last split, recomputes it for the keys this index group still owns. */
+  /** If this index group has split since `usage` was stored, recounts it for the keys it owns. */
   #divided(bucketId: string, usage: BucketUsage): BucketUsage {
     const { split, isChild } = this.#slots;
     if (usage.split === split) return usage;
@@ -151,7 +151,7 @@ export class BucketUsageStore {
       .map((slot) => this.#share(shareKey('N', bucketId, slot)))
       .reduce(addShares, NO_SHARE);
     const meter = usage.meter && {
-      // After a split, the original group keeps all daily usage and quota reservations.
+      // After a Raft group split, daily usage and quota reservations stay with the parent.
       ...(isChild ? newMeter(false) : usage.meter),
       bytes,
       revision: usage.meter.revision + 1,
@@ -160,7 +160,7 @@ export class BucketUsageStore {
     return { ...usage, versions, uploads, meter, split, kept, metadataBytes };
   }
 
-  /** Stores a bucket's usage after a Raft group split, so that reads need not recompute it. */
+  /** Stores the bucket's usage, recounted over the keys that this Raft group owns after a split. */
   settle(bucketId: string): void {
     this.#write(bucketId, this.read(bucketId));
   }
@@ -181,12 +181,12 @@ export class BucketUsageStore {
     else this.#records.putRecord(key, share);
   }
 
-  /** Clears the cache after the records were replaced. */
+  /** Clears the cache. Call it when the store's content is replaced, such as by a snapshot. */
   reload(): void {
     this.#last = null;
   }
 
-  /** Rejects writes to a fenced bucket. @throws StoreError BUCKET_FENCED */
+  /** Rejects writes to a bucket that is being deleted. @throws StoreError BUCKET_FENCED */
   checkOpen(bucketId: string): void {
     if (this.read(bucketId).fenceMark > 0) throw new StoreError('BUCKET_FENCED');
   }
@@ -225,7 +225,8 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Read first: `read` may recompute from the counts updated below, and count the change twice.
+    // Read the total before updating the per-partition counts below. `read` may recompute it from
+    // them, and the change would then be counted twice.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = addShares(this.#share(ofSlot), [
@@ -247,7 +248,8 @@ export class BucketUsageStore {
       meter: usage.meter && withBytes(usage.meter, bytes, nowMs),
       kept: kept === NOTHING ? usage.kept : sumAmounts([usage.kept, kept]),
       leadMs: Math.max(usage.leadMs, change.leadMs ?? 0),
-      // Cap at now: point-in-time restores to any time before `forgottenMs` are impossible.
+      // The bucket cannot be restored to a time before `forgottenMs`. Cap it at now, or a future
+      // value would also block restores to times whose versions are all kept.
       forgottenMs: Math.min(nowMs, Math.max(usage.forgottenMs, change.forgottenMs ?? 0)),
       replicaMs: (change.replica ?? change.isImported) === undefined ? usage.replicaMs : nowMs,
       payer: usage.payer,
@@ -261,7 +263,7 @@ export class BucketUsageStore {
       this.#write(bucketId, { ...usage, payer: { account, scope } });
   }
 
-  /** Adds `count` records' size change to bucket usage. A null `before` or `after` is 0 bytes. */
+  /** Updates a bucket's metadata bytes as `count` records each change from `before` to `after`. */
   charge(
     { bucketId, key, address }: { bucketId: string; key: string; address: Buffer },
     before: Partial<VersionAttributes> | null,
@@ -273,7 +275,8 @@ export class BucketUsageStore {
     const bytesOf = (record: typeof before) => (record === null ? 0 : chargeOf(address, record));
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));
     const share = this.#share(ofSlot);
-    // Stop at zero: a deleted record may predate the quota, and so was never counted.
+    // Keep the metadata byte count (`share[5]`) from going negative: a deleted record may predate
+    // the quota, and so was never counted.
     const bytes = Math.max(count * (bytesOf(after) - bytesOf(before)), -(share[5] ?? 0));
     if (bytes === 0) return;
     this.#writeShare(ofSlot, addShares(share, [0, 0, 0, 0, 0, bytes]));
@@ -326,8 +329,9 @@ function addShares(a: Share, b: Share): Share {
 }
 
 /**
- * Returns the time up to which each region's writes have been replicated here. Resets them if our
- * clock stepped back: a time in the future would claim that upcoming writes have already arrived.
+ * Returns the time up to which each region's writes have been replicated here. Returns 0 for each
+ * if our clock has stepped back behind the last replicated write (`replicaMs`): a time in the
+ * future would claim that upcoming writes have already arrived.
  */
 function validRecoveryPoints(
   { recoveryPoints, replicaMs }: BucketUsage,

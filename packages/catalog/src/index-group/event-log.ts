@@ -57,7 +57,6 @@ interface BucketLog {
   readonly owner: string;
   /** Position of the oldest event in the log. */
   readonly first: number;
-  /** Position of the next event. */
   readonly next: number;
   /** Approximate total size of the events, in multiples of `UNIT_BYTES`. */
   readonly units: number;
@@ -93,7 +92,7 @@ export class EventLog {
     this.#quota = new FairShareQuota(limits.perGroup);
   }
 
-  /** Offset of event positions. Each disaster recovery raises it, so no position is reused (E4). */
+  /** Added to event positions. Each disaster recovery raises it to skip any lost ones (E4). */
   get #jump(): number {
     return this.#counters.recoveryEpoch * SERIALS_PER_RECOVERY;
   }

@@ -12,12 +12,12 @@ const EXPIRED_PER_ENTRY_MAX = 4;
 /** Most records that one `trim` call deletes to get back under a size quota. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
-/** Whom expiring records are charged to: an account id, or an account or bucket with a quota. */
+/** The owner of records with a TTL: an account id, or the `Payer` whose size quota they use. */
 export type Holder = string | Payer;
 
-/** An expiry queue: its head and tail positions, and when its oldest record expires. */
+/** An expiry queue's head and tail positions, its oldest record's expiry, and its quota usage. */
 type Queue = readonly [head: number, tail: number, expiresMs: number, charge?: Charge];
-/** The account whose size quota an expiry queue's records count against, and their size. */
+/** The total size of a queue's records, and the account whose quota they count against. */
 type Charge = readonly [account: string, bytes: number];
 
 interface ExpiryRules {
@@ -25,7 +25,7 @@ interface ExpiryRules {
   readonly letter: 'c' | 'g' | 'r' | 'u';
   readonly recordsMax: number;
   readonly lifeMs: number;
-  /** Called before a record is evicted, even if something else has already deleted it. */
+  /** Called just before `key` is evicted. Its record may already have been deleted. */
   readonly onForget?: (key: Buffer) => void;
 }
 
@@ -37,7 +37,6 @@ export class ExpiringRecords {
   readonly #records: CheckedStore;
   readonly #rules: ExpiryRules;
   readonly #quota: FairShareQuota;
-  /** The non-empty expiry queues, one per account or quota scope. */
   readonly #queues = new Map<string, Queue>();
   /** No record expires before this time, so `evict` need not search the queues until then. */
   #nextExpiryMs = 0;
@@ -60,7 +59,7 @@ export class ExpiringRecords {
     });
   }
 
-  /** Schedules a new record's expiry. Evicts the account's oldest records if it has too many. */
+  /** Schedules a new record's expiry. If `holder`'s account has too many, evicts its oldest. */
   add(key: Buffer, holder: Holder, nowMs: number): void {
     const name = nameOf(holder);
     const account = typeof holder === 'string' ? holder : holder.account;
@@ -86,7 +85,7 @@ export class ExpiringRecords {
       this.#forgetOldest(nameOf(payer));
   }
 
-  /** Deletes a bounded number of expired records. All replicas choose the same. */
+  /** Deletes a bounded number of expired records, in the same order on every Raft replica. */
   evict(nowMs: number): void {
     for (let count = 0; count < EXPIRED_PER_ENTRY_MAX && nowMs > this.#nextExpiryMs; count += 1) {
       let [oldest, oldestMs] = ['', Infinity];

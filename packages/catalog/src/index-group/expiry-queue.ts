@@ -34,8 +34,8 @@ export class ExpiryQueue {
   }
 
   /**
-   * Deletes a bounded number of the records that have expired at `nowMs`. Also deletes records that
-   * expire after `latestMs`: a fast clock wrote them, and they would block the queue.
+   * Deletes a bounded number of expired records, stopping at the first live one. An expiry after
+   * `latestMs` came from a wrong clock and counts as expired, or it would block all behind it.
    */
   evict(nowMs: number, latestMs: number): void {
     const isLive = (expiresMs: number): boolean => expiresMs >= nowMs && expiresMs <= latestMs;

@@ -10,15 +10,18 @@ import { bucketBytes } from './record-keys';
 /** Maximum number of open scans. Each pins store files on disk, so idle ones also expire. */
 const SCANS_MAX = 32;
 const IDLE_MS_MAX = 10 * 60_000;
-/** Key prefixes of the records that are read to recount a bucket's usage, in key order. */
+/**
+ * Key prefixes of the records that are read to recount a bucket's usage, in key order: current
+ * versions, bucket counters, parts, uploads and noncurrent versions.
+ */
 const COUNTED_KINDS = ['k', 'n', 'p', 'u', 'v'];
 const COUNT_PAGE_RECORDS = 1_000;
 
 interface Scan {
   readonly range: CheckedRange;
-  /** Settles when the last queued read ends. Reads are serialized: the range has one cursor. */
+  /** Settles when the last queued read of `range` ends. Reads queue because they share a cursor. */
   tail: Promise<unknown>;
-  /** When the scan went idle: the timestamp of the first Raft entry applied after its last read. */
+  /** Timestamp of the first Raft entry applied since `range` was last read; null until then. */
   idleSinceMs: number | null;
 }
 
@@ -31,7 +34,7 @@ export class FrozenScans {
     this.#records = records;
   }
 
-  /** Opens a scan of the current state. At `SCANS_MAX`, closes the least recently used one. */
+  /** Opens a snapshot of the index. If `SCANS_MAX` are open, closes the least recently used. */
   open(scanId: string): null {
     const [oldest = scanId] = this.#scans.keys();
     this.close(scanId);

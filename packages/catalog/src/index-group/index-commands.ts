@@ -31,7 +31,7 @@ import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
-/** Fraction of a size quota that each type of history record, such as tombstones, may use. */
+/** Fraction of the metadata quota for each kind of expiring record, such as removed versions. */
 const HISTORY_SHARE = 1 / 8;
 
 const HANDLERS: IndexHandlers = {
@@ -90,8 +90,9 @@ export class IndexCommandSet implements CommandSet {
   readonly respondsEarly = true;
   readonly state: IndexState;
   /**
-   * Expiring records that are dropped early if they take up too much of a size quota. Tombstones of
-   * replicated versions never are: without one, a resent copy would undo a delete.
+   * Records of removed versions, change counts and ended uploads. They expire early if they take up
+   * too much of a size quota. Tombstones of replicated versions must not, and are left out: without
+   * its tombstone, a resent copy would undo a delete.
    */
   readonly #history: readonly ExpiringRecords[];
   readonly #expiries: readonly ExpiringRecords[];

@@ -192,7 +192,7 @@ async function listUploads(
   }
 }
 
-/** Returns where a ListUploads page starts, even if its marker's upload ended up to a day ago. */
+/** Returns the database key at which a ListUploads page starts, given the client's markers. */
 function uploadsAfter(
   state: IndexState,
   bucketId: string,

@@ -108,8 +108,9 @@ export class IndexState {
   }
 
   /**
-   * Stores a new version (V-2, V-4, V-5). The caller must validate the command first, except for
-   * where a replicated version sorts, and must then assign the blobs to the returned `owner`.
+   * Stores a new version (V-2, V-4, V-5). The caller must validate the command first, and
+   * afterwards record the returned `owner` as the owner of the version's blobs. This method itself
+   * validates a replicated version's position among the key's versions.
    *
    * @throws StoreError PRECONDITION_FAILED, OBJECT_LOCKED, INVALID_ARGUMENT, before any change
    */
@@ -132,8 +133,8 @@ export class IndexState {
     if (hasLock(draft) || defaultRetention !== undefined) this.locks.requireAllowance(context);
     const isOverwrite = this.#hasTrackedObject(at, context);
     const { identity, origin } = this.#assignPosition(at, versioning, draft, context);
-    // A version's data is normally stored under its sequence number. Old data may still be there if
-    // the version was deleted and is now replicated or imported again.
+    // Data is stored under the version's sequence number, unless that number is taken. That can
+    // happen if a deleted version is replicated or imported again while its old data still exists.
     const isTaken = isCopy(draft) && this.bodies.find(at, identity.sequence) !== null;
     const head: VersionHead = {
       key: at.key,
@@ -192,7 +193,7 @@ export class IndexState {
   }
 
   /**
-   * True if `head` is absent, or is a delete marker that never hid an older object version. Always
+   * True if the version `head` is undefined, or is a delete marker that never hid an object. Always
    * false in a bucket with replicated or imported versions, where an older one can still arrive.
    */
   #hidesNothing(at: KeyAddress, head: VersionHead | undefined): boolean {
@@ -287,7 +288,8 @@ export class IndexState {
     };
     this.deletedReplicas.add(at, deletion, context.nowMs, context.budget);
     if (removed === null) return null;
-    // Record its time, so later writes sort after it even in regions that still have it (O2).
+    // Record the removed version's timestamp, so that later writes get a greater one. Otherwise it
+    // could stay current in a region that still has it.
     this.usage.noteDeletion(at.bucketId, orderTimeOf(removed));
     this.changes.add(at.bucketId, 'versionDeletes', context);
     this.events.append('deleted', at, removed, context);
@@ -308,7 +310,7 @@ export class IndexState {
 
   /**
    * Removes a version if it exists, and returns its metadata. Every removal must go through here,
-   * because this enforces Object Lock (P6) and keeps deleted versions recoverable if configured.
+   * because this enforces Object Lock and keeps deleted versions recoverable if configured.
    *
    * @throws StoreError OBJECT_LOCKED, before any change
    */
@@ -335,11 +337,12 @@ export class IndexState {
   #retire(at: KeyAddress, version: StoredVersion, context: CommandContext): void {
     const [{ head }, { tracking, nowMs }] = [version, context];
     const isKept = tracking?.hasWindow === true;
-    // A delete marker that never hid an object is useless for undelete, so do not retain it.
+    // Even if the bucket retains deleted versions, drop a delete marker that never hid an object.
     if (isKept && this.#hidesNothing(at, head)) return;
     if (!isKept) this.releaseBody(at, head, nowMs);
     if (tracking !== undefined) this.removed.add(at, version, tracking, context);
-    // Its data may remain, keyed by `head.sequence`, so keep new versions from reusing that number.
+    // The removed version's data may outlive it, if kept for undelete or shared with other
+    // versions. It is stored under `head.sequence`, so keep new versions from reusing that number.
     if (isKept || head.bodyId !== undefined)
       this.usage.noteDeletion(at.bucketId, timeOfSequence(head.sequence));
   }
@@ -351,7 +354,7 @@ export class IndexState {
     return blobs.length;
   }
 
-  /** Returns the metadata of a bucket that counts against its size quota, in bytes. */
+  /** Returns how many bytes of a bucket's metadata count against its size quota. */
   metadataBytes(bucketId: string): number {
     const { payer, metadataBytes } = this.usage.read(bucketId);
     if (payer === null) return 0;

@@ -37,10 +37,11 @@ export class LockRefusal extends StoreError {
  *
  * T1 An entry is written atomically with its decision, and is never changed or removed.
  * T2 Entries form a hash chain, so one saved hash proves all entries up to it.
- * T3 An unlocked version gets an entry only if it is purged while deleted but still recoverable.
- * T4 Of the refusals for a version since its last allowed change, the first `REFUSALS_IN_FULL` get
- *    an entry, and then each power of two. So a flood of refused requests neither fills the volume
- *    nor hides an attempt on another version.
+ * T3 For versions without a lock, only purges are logged: early erasures of deleted versions that
+ *    could still have been undeleted.
+ * T4 Refusals are counted per version, since its last allowed change. After the first
+ *    `REFUSALS_IN_FULL`, one is logged only when the count is a power of two. So a flood of refused
+ *    requests neither fills the volume nor hides an attempt on another version.
  * T5 Entries outlive their versions, so an account with a quota has a daily limit of entries.
  *    Beyond it, the account can only release holds and delete.
  * T6 A disaster recovery or restore may lose entries, but is itself always recorded in the trail.

@@ -1,4 +1,4 @@
-/** Byte accounting for a bucket in one index group. All functions are pure. */
+/** Tracks the bytes that a bucket uses and has reserved in one metadata shard. Pure. */
 import { StoreError, sumOf } from '@azimuth/common';
 import { RESERVATION_MS, sumAmounts } from '@azimuth/records';
 import type { Amount, IndexCommands, MeteredUsage } from '@azimuth/records';
@@ -9,7 +9,7 @@ const RESERVATIONS_MAX = 1_024;
 
 export interface Meter {
   readonly bytes: number;
-  /** Increases with each recount. 0 means that `bytes` lacks the objects that predate metering. */
+  /** Increases when a scan corrects `bytes`. While 0, objects older than the meter are missing. */
   readonly revision: number;
   /** Net bytes added per day over the last week. Days without changes are omitted. */
   readonly days: readonly (readonly [day: number, bytes: number])[];
@@ -33,7 +33,7 @@ export function withBytes(meter: Meter, bytes: number, nowMs: number): Meter {
   };
 }
 
-/** Adds a correction in bytes. @throws StoreError PRECONDITION_FAILED if `revision` is stale */
+/** Adds `bytes` to a bucket's usage. @throws StoreError PRECONDITION_FAILED if `revision` is old */
 export function corrected(
   meter: Meter,
   { revision, bytes }: IndexCommands['CorrectMeter']['args'],
@@ -49,7 +49,7 @@ export function withReservation(
   { id, amount }: IndexCommands['ReserveRoom']['args'],
   nowMs: number,
 ): Meter {
-  // Also drop reservations that expire too far ahead: they come from a fast clock.
+  // A quota reservation with over `RESERVATION_MS` left came from a fast clock. Drop it too.
   const reservations = meter.reservations.filter(
     (each) => each.id !== id && each.untilMs > nowMs && each.untilMs <= nowMs + RESERVATION_MS,
   );

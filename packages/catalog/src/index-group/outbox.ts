@@ -106,7 +106,7 @@ function kindOfId(id: string): OutboxKind | null {
   return OUTBOX_KIND_NAMES.find((kind) => OUTBOX_KINDS[kind].letter === id[0]) ?? null;
 }
 
-/** The key range of the entries of a kind, strictly after `afterId`. */
+/** The key range of one background work queue (`kind`), strictly after entry `afterId`. */
 export function outboxRange(kind: OutboxKind, afterId: string | null): KeyRange {
   const { letter } = OUTBOX_KINDS[kind];
   const after = afterId === null ? 0 : Number.parseInt(afterId.slice(1), 16) + 1;

@@ -52,7 +52,7 @@ export interface StoredVersion {
 
 type LaterFields = Readonly<Record<string, unknown>>;
 
-/** Appends, as one map, any fields of `record` that have no fixed position in its array. */
+/** Appends to `fields` one map of the properties of `record` that are not in `placed`, if any. */
 function withLaterFields(
   fields: readonly unknown[],
   record: object,
@@ -150,7 +150,7 @@ export function hasOlderVersion(content: Buffer): boolean {
   return content[at] !== 0;
 }
 
-/** Tests the delete marker flag without decoding the version. It is the first array element. */
+/** True if an encoded version is a delete marker. Reads only its first field, the flag. */
 export function isDeleteMarker(content: Buffer): boolean {
   return content[3] === TRUE;
 }
@@ -186,7 +186,7 @@ function blobOfFields(fields: BlobFields): BlobRef {
   return { blobId, pgId, sizeBytes, profile: { k, m }, blockBytes, isReduced, ...later };
 }
 
-/** Encodes a version's body as buffers to concatenate, so that its inline data is not copied. */
+/** Encodes a version's inline data or blob list. Returns pieces, to avoid copying the data. */
 export function encodeBody(body: VersionBody): readonly Uint8Array[] {
   const { inline, blobs, parts } = body;
   const more = streamFields(body);
@@ -224,7 +224,7 @@ function streamsOfFields(fields: StreamFields[] | undefined): Pick<VersionBody, 
   };
 }
 
-/** Returns the MessagePack headers of an array and of its first element, a binary string. */
+/** Returns `arrayByte`, a MessagePack array header, followed by the header of a binary string. */
 function headOfInline(arrayByte: number, lengthBytes: number): Buffer {
   if (lengthBytes < 0x100) return Buffer.from([arrayByte, 0xc4, lengthBytes]);
   if (lengthBytes < 0x10000) {

@@ -99,7 +99,7 @@ export function pastKey(position: Buffer): Buffer {
   return Buffer.concat([position, PAST_TERMINATOR]);
 }
 
-/** Returns the first possible record key after all records of one kind for an object key. */
+/** Returns the first KV key past all `kind` records of `address` (an encoded bucket and key). */
 export function pastAddress(kind: AddressKind, address: Buffer): Buffer {
   return pastKey(recordKey(kind, address.subarray(0, -TERMINATOR.length)));
 }
@@ -129,7 +129,7 @@ export function invertedSequence(sequence: number): Buffer {
   return bytes;
 }
 
-/** Returns the sequence at the end of a record key. */
+/** Decodes the version sequence number that `invertedSequence` put at the end of a record key. */
 export function sequenceOf(key: Buffer): number {
   return Number(0xffff_ffff_ffff_ffffn - key.readBigUInt64BE(key.length - 8));
 }
@@ -180,8 +180,9 @@ export function plainKey(
 }
 
 /**
- * Returns the key of a bucket's counters for one hash partition (`slot`), so that a split can move
- * them with the objects. Slots equal modulo `INDEX_GROUPS_MAX` are never split, and share a key.
+ * Returns the key of a bucket's usage (`N`) or replication backlog (`h`) counters for one hash
+ * partition (`slot`), so that an index group split can move them with the objects. Slots that are
+ * equal modulo `INDEX_GROUPS_MAX` always stay in one group, so they share a key.
  */
 export function shareKey(kind: 'h' | 'N', bucketId: string, slot: number): Buffer {
   return plainKey(kind, Buffer.concat([bucketBytes(bucketId), Buffer.of(slot % INDEX_GROUPS_MAX)]));

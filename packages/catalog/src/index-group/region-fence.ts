@@ -10,8 +10,8 @@ const KEY = plainKey('s', Buffer.alloc(0));
 const OPEN: Fence = { mode: 'active', epoch: 0 };
 
 /**
- * Refuses the writes of clients while the region is passive (`FenceRegion`). Gateways refuse them
- * too, but a gateway may have an old view, or may have begun the write before.
+ * Rejects client writes while the region is a standby (passive). Gateways reject them too, but a
+ * gateway may not know of the switch to standby yet, or may have admitted a write before it.
  */
 export class RegionFence {
   readonly #records: CheckedStore;

@@ -12,7 +12,7 @@ import type { KeyAddress } from './versions/version-store';
 
 /** How long a completed upload gives the same response to a retry (M-6). */
 export const TOMBSTONE_MS = 24 * 3_600_000;
-/** Most ended uploads remembered to answer retries, across all buckets that have a size quota. */
+/** Limit on finished uploads remembered to answer retries, over all buckets with a size quota. */
 const TOMBSTONES_MAX = 4_000_000;
 
 export type CompleteResult = IndexCommands['CompleteUpload']['result'];
@@ -26,13 +26,13 @@ export interface UploadTombstone {
   readonly result: CompleteResult | null;
 }
 
-/** Stores multipart uploads and their parts. A bitmap of part numbers avoids range reads. */
+/** Stores multipart uploads and their parts. */
 export class UploadStore {
   readonly #records: CheckedStore;
   readonly #usage: BucketUsageStore;
   /** Expires the tombstones of completed and aborted uploads. */
   readonly expiry: ExpiryQueue;
-  /** Expires the records of completed and aborted uploads that count against a size quota. */
+  /** Expires the tombstones of ended uploads in buckets whose metadata counts against a quota. */
   readonly budgetedExpiry: ExpiringRecords;
 
   constructor(records: CheckedStore, counters: Counters, usage: BucketUsageStore) {
@@ -65,7 +65,7 @@ export class UploadStore {
     this.#records.put(orderKey(at, upload), Buffer.from(String(changes)));
   }
 
-  /** Records that the key's current version changed, if the key has open uploads. */
+  /** Counts a write or delete of the key, so that its open uploads can detect the conflict. */
   noteKeyChange(at: KeyAddress): void {
     const [open, changes] = this.#activity(at);
     if (open > 0) this.#setActivity(at, [open, changes + 1]);
@@ -105,7 +105,7 @@ export class UploadStore {
     return numbers;
   }
 
-  /** Removes a completed or aborted upload and returns its parts. Keeps `result` for a day. */
+  /** Removes a finished upload and returns its parts. Keeps `result` a day, for client retries. */
   end(
     at: KeyAddress,
     upload: UploadRecord,

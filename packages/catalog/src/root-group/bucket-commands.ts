@@ -11,7 +11,7 @@ import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
 const LATER_NAMES_APPLY_VERSION = 28;
-/** Former names kept for a bucket that `undelete --as` renamed. Each slows authorization. */
+/** How many former names, besides its first, a bucket keeps after renames by `undelete --as`. */
 const LATER_NAMES_MAX = 8;
 
 export const BUCKET_COMMANDS = {
@@ -131,7 +131,10 @@ export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowD
   return windowMsOf(bucket, { documents: () => documents, map: () => state.hardware() });
 }
 
-/** Returns the longest recovery window of the owner's deleted buckets with this name. */
+/**
+ * A recreated bucket keeps deleted data recoverable for as long as its predecessors did. Returns
+ * the longest such period among the owner's deleted buckets with this name.
+ */
 function inheritedWindow(
   state: RootState,
   { name, owner }: Pick<BucketRecord, 'name' | 'owner'>,

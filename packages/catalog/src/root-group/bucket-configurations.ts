@@ -18,7 +18,7 @@ const OPERATOR_CONFIGURATIONS = [
 
 type Configurations = BucketRecord['configurations'];
 
-/** Returns a configuration's priority for the metadata space that all accounts share. */
+/** Returns the priority with which a bucket configuration is charged to the metadata quota. */
 export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =

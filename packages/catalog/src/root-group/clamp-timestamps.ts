@@ -20,19 +20,19 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  // Leave `deletedMs` alone: moving it back would shorten the time to undelete the bucket.
+  // Keep a `deletedMs` that is in the future: clamping it would end the undelete period sooner.
   clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');
   clamp('scan', 'finishedMs');
   for (const [name, scan] of state.entries('scan')) {
-    // Do not clamp the start time of a bucket rewind: the versions it wrote use that as its id.
+    // Keep a rewind's `startedMs`: the versions that it wrote identify the rewind by that time.
     if (isAhead(scan.startedMs) && scan.purpose !== 'rewind')
       state.put('scan', name, { ...scan, startedMs: nowMs });
   }
   clamp('check', 'doneMs');
   for (const [name, check] of state.entries('check')) {
-    // The scan skips blobs created before its `fromMs`, so that must not stay in the future.
+    // A consistency check skips blobs created before its cursor, so move a future cursor back.
     const fromMs = Math.max(0, nowMs - ORPHAN_AGE_MIN_MS);
     if (isAhead(check.fromMs))
       state.put('check', name, { ...check, fromMs, revision: check.revision + 1 });

@@ -148,7 +148,8 @@ export const CLUSTER_COMMANDS = {
 
   /**
    * Records a metadata node's address and the id of its Raft log (`incarnation`). A new id means
-   * that it lost its votes and entries, so it is refused without `isRejoining` (pitfall 17).
+   * that the node lost its votes and entries and could vote twice, so it is refused without
+   * `isRejoining` (docs/raft-pitfalls.md, pitfall 17).
    */
   RegisterMetadataNode(state, args) {
     const { nodeId, zone, host, port, incarnation, isRejoining } = args;
@@ -177,7 +178,7 @@ export const CLUSTER_COMMANDS = {
     return { requestedMs: nowMs };
   },
 
-  /** A no-op, proposed only so that its log entry replicates the leader's time after a jump. */
+  /** A no-op, proposed after a wall clock jump to get the leader's new time into the log. */
   AcceptClock: () => undefined,
 
   MarkHistory(state, _args, { index }) {

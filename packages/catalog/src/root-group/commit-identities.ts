@@ -12,8 +12,8 @@ type Result = RootCommands['CommitIdentities']['result'];
 const IDENTITY_BYTES_MAX = 256 * 1024;
 
 /**
- * Changes identities, all or none, if the caller has seen the last change in each account that they
- * belong to. Changes in other accounts do not count, or a busy account could starve the others.
+ * Changes identities atomically, unless an affected account changed after `args.expectedRevision`.
+ * Changes in other accounts do not count, or a busy account could starve the others.
  *
  * @throws StoreError PRECONDITION_FAILED with `detail.revision`; INVALID_ARGUMENT when a limit is
  *   exceeded
@@ -71,7 +71,7 @@ export function reencryptSecrets(
 
 /**
  * Returns the accounts whose IAM revision a change to this record must bump. `SYSTEM` stands for
- * cluster-wide data, which includes accounts, as their email addresses share one namespace.
+ * cluster-wide data. An account record bumps it too, as its email must be unique in the cluster.
  */
 function accountsOf({ kind, record }: IdentityEntry): readonly string[] {
   if (!('accountId' in record)) return [SYSTEM];

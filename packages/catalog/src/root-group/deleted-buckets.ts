@@ -1,5 +1,6 @@
 /**
- * Frees metadata quota by trimming the records of deleted, recoverable buckets. See decision 47.
+ * Frees metadata quota by dropping settings, such as CORS rules, from the records of buckets that
+ * are deleted but can still be restored. See decision 47.
  *
  * D1 Every version stays recoverable for as long as before, even if the bucket's name is reused.
  * D2 A restored bucket never grants more access than it did before its deletion.
@@ -14,7 +15,7 @@ import type { RootRecords, RootState } from './root-state';
 
 type Deleted = RootRecords['deleted'];
 
-/** The configurations that may be dropped from a deleted bucket to free its owner's quota. */
+/** Settings that a deleted but still restorable bucket may lose, to free its owner's quota. */
 const DISPOSABLE: ReadonlySet<string> = new Set([
   'acl',
   'analytics',
@@ -34,7 +35,8 @@ const DISPOSABLE: ReadonlySet<string> = new Set([
 
 /**
  * Checks the quota for creating or changing a bucket. Deleted buckets that can still be restored
- * count too. To make room, it purges those that are empty, then the configurations of the others.
+ * count too. To make room, it purges the owner's empty deleted buckets, and then strips
+ * configurations, such as lifecycle rules, from the remaining deleted ones.
  *
  * @throws StoreError as `RootQuotas.require`, before any change
  */
@@ -73,8 +75,8 @@ function candidates(state: RootState, owner: string): readonly Deleted[] {
 }
 
 /**
- * True if a deleted bucket's record can be dropped: it has no data, and no setting of its own for
- * how long deleted versions stay recoverable, which a new bucket of that name would inherit (D1).
+ * True if a deleted bucket's record can be dropped. It must stay while it has data, or a custom
+ * undelete period (`windowDays`), which a new bucket of the same name has to inherit (D1).
  */
 function isForgettable({ isEmpty, windowDays }: Deleted): boolean {
   return isEmpty === true && windowDays === undefined;
@@ -88,7 +90,10 @@ function stripped(bucket: Deleted): Deleted {
   return { ...bucket, configurations: Object.fromEntries(entries), isStripped: true };
 }
 
-/** Replaces a deleted bucket's discarded policy, so that undeleting it cannot widen access (D2). */
+/**
+ * A deny-all policy, stored when a deleted bucket's own policy is dropped to free quota. With no
+ * policy, undeleting the bucket could allow access that was denied before (D2).
+ */
 function denyAll(name: string): string {
   const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];
   const Statement = [{ Effect: 'Deny', Principal: '*', Action: 's3:*', Resource }];

@@ -3,7 +3,9 @@ import type { Command, Epoch } from '@azimuth/records';
 
 const ID_LENGTH = 16;
 
-/** Updates the list of recent Raft terms for an applied entry. Returns `epochs` if unchanged. */
+/**
+ * Records an applied entry's Raft term in `epochs`. A term's first command gives it a random id.
+ */
 export function epochsAfter(
   epochs: readonly Epoch[],
   { term, index }: Pick<Epoch, 'term' | 'index'>,

@@ -45,7 +45,7 @@ export function listDueChecks(
   return { checks, verificationRequestedMs };
 }
 
-/** Records a new, still empty placement group's periodic consistency checks as just completed. */
+/** Marks all consistency checks of a new placement group as done, since it is still empty. */
 export function beginChecks(state: RootState, pgId: number, nowMs: number): void {
   for (const kind of CHECK_KINDS) put(state, { ...checkOf(state, pgId, kind), doneMs: nowMs });
 }
@@ -99,7 +99,7 @@ function revokeAcceptedLoss(state: RootState, isReadable: (diskId: string) => bo
   for (const group of [...state.all('group')]) {
     if (group.acceptedLoss?.some(isReadable) !== true) continue;
     state.put('group', String(group.pgId), withoutField(group, 'acceptedLoss'));
-    // Read the shards back: with the returned disk, blobs marked as lost may be readable again.
+    // A lost disk is back, so recheck the shards: blobs marked as lost may be readable again.
     verifyGroup(state, group.pgId);
   }
 }

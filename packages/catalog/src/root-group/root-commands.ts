@@ -45,8 +45,8 @@ export class RootCommandSet implements CommandSet {
   readonly state: RootState;
   readonly watchLog = new WatchLog();
   /**
-   * The root log's recent terms and its applied index, which peers compare to detect a rollback.
-   * They are replaced together, because a mismatched pair would look like a diverged log.
+   * The root log's recent terms (`epochs`) and applied index, which peers compare to detect a
+   * rollback. Always update both at once: a mismatched pair would look like a diverged log.
    */
   history: History = { epochs: [], index: 0 };
   #nowMs: number | undefined;

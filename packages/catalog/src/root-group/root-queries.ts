@@ -100,7 +100,7 @@ function listDeletedBuckets(
     );
 }
 
-/** How long each bucket keeps deleted versions, in ms; null while the bucket is being reverted. */
+/** How long each bucket keeps deleted versions, in ms; null during its point-in-time restore. */
 function getRecoveryWindows(
   state: RootState,
   { bucketIds }: Args<'GetRecoveryWindows'>,
@@ -139,7 +139,7 @@ export function watchResult(
   const { state, watchLog } = commands;
   const version = state.counters.mapVersion;
   if (since === version) return { kind: 'unchanged', version };
-  // Send the full map to a watcher that is ahead of us: we lag, or its version was rolled back.
+  // Null means that the watcher gets the full map: it has none, or a version that we do not know.
   const changed = since === 0 || since > version ? null : watchLog.since(since);
   if (changed === null || (changed.has('settings') && !takesSettings)) {
     return { kind: 'full', version, map: fullDocument(state, withIdentities) };

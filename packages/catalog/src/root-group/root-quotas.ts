@@ -7,8 +7,8 @@ import { sizeBytesOf } from './bucket-configurations';
 
 const MIB = 1024 * 1024;
 /**
- * Cluster-wide limits, keyed by the name that errors show. Nodes fetch all buckets (300 bytes
- * each), configurations, identities and keys in one message, which must fit in 64 MiB.
+ * Cluster-wide limits, keyed by the name that errors show. Nodes fetch all these records in one
+ * message, so together they must fit its 64 MiB limit. A bucket takes 300 bytes.
  */
 const CAPACITIES = {
   buckets: 40_000,
@@ -76,7 +76,8 @@ export class RootQuotas {
   /**
    * Checks that replacing the records `before` with `after` would exceed no account's quota.
    *
-   * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isShared`
+   * @param claim the change's priority, which decides if an account may exceed its fair share
+   * @throws StoreError INVALID_ARGUMENT, with the quota's name in `detail.limit`
    */
   require(before: readonly Charge[], after: readonly Charge[], claim: Claim): void {
     for (const account of new Set(after.map((charge) => charge.account))) {
@@ -89,7 +90,6 @@ export class RootQuotas {
     }
   }
 
-  /** Returns the first limit that adding `amounts` to the account's usage would exceed, if any. */
   exceededBy({ account, amounts }: Charge, claim: Claim): Limit | undefined {
     return amounts.find(([limit, amount]) => !this.#quota(limit).fits(account, amount, claim))?.[0];
   }

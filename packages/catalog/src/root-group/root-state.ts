@@ -30,7 +30,7 @@ import type { CheckedStore } from '../engine/checked-store';
 import { bucketCharge, documentCharge, identityCharge, RootQuotas } from './root-quotas';
 import type { Charge, DocumentRecord } from './root-quotas';
 
-/** The root group's record types by kind. Keys are a letter and a name; values are MessagePack. */
+/** The types of the records that the root Raft group stores, by kind. */
 export interface RootRecords {
   readonly settings: ClusterSettings;
   readonly node: StorageNodeEntry;
@@ -49,13 +49,13 @@ export interface RootRecords {
   readonly intent: Intent;
   /** An IAM record, keyed by `kind/name`. */
   readonly identity: IdentityEntry;
-  /** One record per account: the log index of the last change to its IAM records. */
+  /** The log index of the last change to an account's IAM records, keyed by account. */
   readonly revision: number;
   readonly scan: BucketScan;
   readonly document: DocumentRecord;
   /** Whether the region is active or passive. A singleton, keyed by ''. */
   readonly region: RegionState;
-  /** The root group's recent Raft terms. A singleton, keyed by ''. */
+  /** The root Raft group's recent terms, one `Epoch` each. Stored as one record with the key ''. */
   readonly epochs: readonly Epoch[];
   /** The latest storage usage report. A singleton, keyed by ''. */
   readonly usage: UsageReport;
@@ -113,7 +113,10 @@ export class RootState {
   readonly quotas = new RootQuotas();
   /** Index of the log entry being applied. Watchers see it as the version of the changes. */
   entryIndex = 0;
-  /** Log index of the last `MarkHistory` no-op that this process applied. Not replicated. */
+  /**
+   * Log index of the last `MarkHistory` that this process applied. That no-op advances the root log
+   * after object writes, so that a rollback of those writes is detectable. Kept only in memory.
+   */
   markIndex = 0;
   readonly #records: CheckedStore;
   readonly #watchLog: WatchLog;
@@ -123,7 +126,7 @@ export class RootState {
   readonly #runningScans = new Set<BucketScan>();
   readonly #openChecks = new Set<GroupCheck>();
   #map: ClusterMap | null = null;
-  /** Cached cluster map parts. Unchanged ones are reused, as callers detect changes with `===`. */
+  /** The cluster map's fields by record kind, cached so that unchanged ones stay `===`. */
   readonly #parts = new Map<RootKind, unknown>();
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
@@ -136,10 +139,7 @@ export class RootState {
     return this.#mirror[kind].get(name) ?? null;
   }
 
-  /**
-   * Returns the records sorted by name. All replicas need the same order, because commands change
-   * the first match or name it in a refusal.
-   */
+  /** Returns the records sorted by name, so that commands iterate alike on all Raft replicas. */
   all<Kind extends RootKind>(kind: Kind): IterableIterator<RootRecords[Kind]> {
     return this.#ordered(kind).values();
   }
@@ -176,7 +176,7 @@ export class RootState {
     return [...this.#runningScans].sort((a, b) => a.revision - b.revision);
   }
 
-  /** Returns the scheduled placement group checks that have not finished, unordered. */
+  /** Returns the unfinished background checks of placement groups' shards, unordered. */
   openChecks(): Iterable<GroupCheck> {
     return this.#openChecks;
   }
@@ -223,7 +223,7 @@ export class RootState {
     };
   }
 
-  /** The cluster map with `groups` left empty, which saves rebuilding that large collection. */
+  /** The cluster map without its placement groups, which are many and costly to collect. */
   hardware(): ClusterMap {
     return this.#mapWith(new Map());
   }

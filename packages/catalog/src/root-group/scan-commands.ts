@@ -24,7 +24,7 @@ export function beginScan(
   const running = state.get('scan', name);
   if (running?.finishedMs === null) {
     if (!REPLICATION_SCANS.some((each) => each === purpose)) return running;
-    // Queue a rerun. Restarting now would make the running scan fail when it saves its progress.
+    // Repeat the scan after it ends. A restart now would make its next progress save fail.
     const repeated = { ...running, isRepeated: true };
     state.put('scan', name, repeated);
     return repeated;
@@ -56,7 +56,7 @@ export function beginRewind(
       hint: 'wait for it, or cancel it',
     });
   }
-  // Rewrite the bucket record unchanged: the job that runs rewinds watches it, and so wakes up.
+  // This no-op write wakes the background job that will run `scan`, as it watches bucket records.
   state.put('bucket', names.bucket, required(state.get('bucket', names.bucket), 'bucket'));
   return scan;
 }
@@ -86,8 +86,8 @@ export function removeScans(state: RootState, bucketId: string): void {
 }
 
 /**
- * Restarts all running bucket scans after disaster recovery, which may have undone their work. A
- * point-in-time restore (rewind) keeps its start time, by which it recognizes its own changes.
+ * Restarts unfinished background scans of buckets, as a disaster recovery may have undone their
+ * work. `startedMs` must stay: a `rewind` scan (point-in-time restore) identifies its writes by it.
  */
 export function restartScans(state: RootState): void {
   for (const scan of [...state.all('scan')].filter(({ finishedMs }) => finishedMs === null)) {

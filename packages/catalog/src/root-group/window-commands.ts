@@ -7,14 +7,15 @@ import { documentCharge, SYSTEM } from './root-quotas';
 import type { RootHandlers, RootState } from './root-state';
 
 /**
- * Commands that change how long deleted versions stay recoverable (decision 46). A reduction is
- * delayed by the current period, so stolen credentials cannot purge such versions early.
+ * Commands that change how long deleted versions stay recoverable (decision 46). A reduction from N
+ * days takes effect only after N days, so stolen credentials cannot purge such versions early.
  */
 export const WINDOW_COMMANDS = {
   RequestRecoveryWindow(state, { scope, days }, { nowMs }) {
     const windowMs = currentMs(state, scope);
     if (windowMs === null) throw new StoreError('BUCKET_NOT_FOUND', { bucketId: scope });
-    // Null `days` means the cluster default. If that is about to shrink, use its future value.
+    // With null `days`, a bucket inherits the cluster's default recovery period. If a reduction of
+    // that default is pending, judge the request by the reduced value.
     const inherited = scope === DEFAULT_WINDOW ? 0 : pendingOf(state, DEFAULT_WINDOW)?.days;
     if (windowMsIn(state, { windowDays: days ?? inherited ?? undefined }) >= windowMs) {
       setWindow(state, scope, days);
@@ -23,7 +24,8 @@ export const WINDOW_COMMANDS = {
     const earlier = pendingOf(state, scope);
     const pending = earlier?.days === days ? earlier : { days, requestedMs: nowMs };
     const record = [pendingName(scope), JSON.stringify(pending), SYSTEM] as const;
-    // Check the ordinary quota, so the emergency reserve stays free for revoking stolen keys.
+    // Charge this record to the ordinary metadata quota (`share`), so that the space reserved for
+    // emergencies, such as revoking stolen keys, stays free.
     if (earlier === null) state.quotas.require([], [documentCharge(record)], 'share');
     state.put('document', pendingName(scope), record);
     return { dueMs: pending.requestedMs + windowMs };
@@ -58,7 +60,10 @@ function currentMs(state: RootState, scope: string): number | null {
   return bucket && windowMsIn(state, bucket);
 }
 
-/** Sets how many days deleted data stays recoverable, and cancels any scheduled change. */
+/**
+ * Sets how many days deleted data stays recoverable, and cancels any scheduled change. `scope` is a
+ * bucket id, or `DEFAULT_WINDOW` for the cluster's default. Null resets a bucket to that default.
+ */
 function setWindow(state: RootState, scope: string, days: number | null): void {
   state.delete('document', pendingName(scope));
   const bucket = bucketOf(state, scope);

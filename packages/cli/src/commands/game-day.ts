@@ -92,8 +92,8 @@ function releaseOf(context: CliContext): DeployedCluster {
 }
 
 /**
- * Runs `work` with a game day context. A game day kills, freezes and isolates every server, so the
- * admin session runs in this process instead of on a server.
+ * Runs `work` with the tools for a game day (a fault injection exercise). Admin operations run in
+ * this process, because any server may be killed, frozen or cut off.
  */
 export async function withGameDayContext<Result>(
   { data, json }: { readonly data: string; readonly json: boolean },

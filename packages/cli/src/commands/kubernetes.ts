@@ -99,7 +99,7 @@ function startController(context: CliContext): Service {
   };
 }
 
-/** Implements `StoreControl` with the admin API, which is available once this pod has joined. */
+/** Implements `StoreControl` with the admin API. Works once this pod is in the Azimuth cluster. */
 function storeControl(context: CliContext): StoreControl {
   const open = () => new AdminSession(context, [{ data: context.env['AZIMUTH_DATA'] }]);
   let admin = open();
@@ -107,7 +107,8 @@ function storeControl(context: CliContext): StoreControl {
     state: () =>
       admin.call('GetRolloutState', {}).catch(async (error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        // Reconnect: a restore replaces all metadata nodes, and this pod's server rediscovers them.
+        // Reconnect to learn the current metadata nodes: a backup restore may have replaced them
+        // all.
         await admin.close();
         admin = open();
         const gap = 'a response from the cluster';

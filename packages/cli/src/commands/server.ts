@@ -130,7 +130,7 @@ export function runServerProcess(
 async function start({ main }: CliContext, sources: ConfigSources): Promise<Service> {
   const server = await runServer(sources, systemHost, [main, 'server', 'worker']);
   if (server.endpoint === '') return server;
-  // Standard output is the log. Secrets go only to a terminal.
+  // Print the credentials only to a terminal, so that they never end up in a log file.
   const credentials = process.stderr.isTTY
     ? exportLine(server)
     : '`azimuth server credentials --data DIR` prints the root credentials';

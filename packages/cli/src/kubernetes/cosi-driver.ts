@@ -19,7 +19,7 @@ const READ_ACTIONS = [
   's3:GetBucketLocation',
   's3:GetBucketVersioning',
 ];
-/** Actions of a writable grant. Policies and ACLs are excluded: they could outlive the grant. */
+/** Actions for a COSI user with write access. No policies or ACLs: they could outlive the user. */
 const WRITE_ACTIONS = [
   's3:PutObject',
   's3:PutObject*Tagging',

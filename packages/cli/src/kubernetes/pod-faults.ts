@@ -37,9 +37,9 @@ export class PodFaults {
 
   /**
    * Kills or freezes a zone, and resolves when the fault begins. Picks the zone of the metadata
-   * node `leader`, unless this pod, which hosts the test clients, runs there.
+   * node `leader`, or another zone if this pod, which hosts the test clients, runs there.
    *
-   * @throws StoreError INVALID_ARGUMENT when the release does not allow game days
+   * @throws StoreError INVALID_ARGUMENT unless the Helm release sets `gameDay.enabled`
    */
   async inject(fault: 'kill' | 'freeze', leader: string): Promise<void> {
     const pods = await this.#api.list('pods');

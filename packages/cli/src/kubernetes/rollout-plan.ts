@@ -87,7 +87,7 @@ function unhealthyZones({ zones, store }: RolloutState): readonly string[] {
   return [...new Set([...unready, ...store.hurtZones])];
 }
 
-/** Allows evicting all pods of `openZone` (drained for maintenance), `maxUnavailable` elsewhere. */
+/** Kubernetes may evict all pods in the drained zone `openZone`, and `maxUnavailable` others. */
 export function allowedDisruption(state: RolloutState): {
   readonly openZone: string | null;
   readonly maxUnavailable: number;

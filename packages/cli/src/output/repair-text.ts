@@ -102,10 +102,7 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
   return `${what} ${isOut}: repair waits ${left} for its return, then ${rebuilds}`;
 }
 
-/**
- * Estimates a rebuild time at the speed that `azimuth cluster plan` assumes. The speed measured
- * during an outage covers too little data to predict a full node rebuild.
- */
+/** Estimates the time to rebuild `bytes` at a fixed, assumed repair speed. */
 function timeFor(bytes: number): string {
   const { repairBytesPerSecond } = DEFAULT_CONDITIONS;
   const duration = renderDuration(bytes / repairBytesPerSecond);
@@ -116,7 +113,7 @@ function riskOf({ blobsAtRisk }: RepairReport): string[] {
   const parts = blobsAtRisk.flatMap((blobs, losses) => {
     if (blobs === 0) return [];
     const what = blobs === 1 ? '1 blob is' : `${blobs} blobs are`;
-    // Blobs that are already unreadable also count as surviving 0 node losses.
+    // `losses` is how many more node failures these blobs survive. 0 includes unreadable blobs.
     if (losses === 0) return [`${what} unreadable now or after 1 more node fails`];
     return [`${what} lost if ${losses + 1} more nodes fail`];
   });

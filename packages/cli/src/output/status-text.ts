@@ -188,7 +188,7 @@ function renderFinding(finding: ClusterStatus['findings'][number]): string {
   return `${renderTime(foundMs)} ${nodeId}: ${text}`;
 }
 
-/** Renders the notice about suspended IAM principals. Release 1.0 gateways omit `arns`. */
+/** Renders the notice about suspended IAM principals, if there are any. */
 function suspensionNotice(arns: readonly string[] = []): string[] {
   if (arns.length === 0) return [];
   const roots = arns.filter((arn) => /^arn:aws:iam::\d+:root$/.test(arn));

@@ -66,7 +66,7 @@ function renderMoves(moves: readonly ForecastMove[]): string[] {
   });
 }
 
-/** Renders a step of the change to the disk, node or zone `name`. */
+/** Renders a progress event of a topology change, such as draining the node or zone `name`. */
 export function renderStep(step: TopologyStep, name: string): string | string[] {
   if ('committed' in step) {
     const line = `${describeChange(step.committed)}; ${counted(step.moves, 'slot')} to move`;

@@ -5,7 +5,7 @@ import type { HostPort } from '@azimuth/common';
 import { checkPeerIdentity, secureContextOf } from '@azimuth/rpc';
 import type { TlsMaterial } from '@azimuth/rpc';
 
-/** Opens a mutual TLS connection to a storage node. The server name selects the disk's worker. */
+/** Opens mutual TLS to a storage node. SNI carries `diskId`, to reach that disk's process. */
 export function connectShardTls(
   { host, port }: HostPort,
   tls: TlsMaterial,

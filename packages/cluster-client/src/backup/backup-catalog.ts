@@ -8,11 +8,14 @@ import type { DocumentAccess } from '../view/documents';
 
 export const MINUTE_MS = 60_000;
 /**
- * A backup can contain blobs whose ids are dated up to this long after its start. Taking it needs a
- * few minutes, and the clock of the gateway that made the id may be up to 15 minutes ahead.
+ * A backup can contain blobs whose creation timestamp is up to this long after the backup began. A
+ * backup takes a few minutes, and the writing gateway's clock may be up to 15 minutes ahead.
  */
 export const BLOB_SKEW_MS = 20 * MINUTE_MS;
-/** Most backups in the catalog. More are rejected, as only listed ones protect shards from GC. */
+/**
+ * Limit on backups in the catalog. Further backups fail, because garbage collection would not spare
+ * the shards of an unlisted one.
+ */
 export const BACKUPS_MAX = 200;
 const CATALOG = 'catalog';
 
@@ -29,22 +32,25 @@ export interface BackupEntry {
   readonly id: string;
   /** The backup has every change before this time. Raised later if nothing has changed since. */
   readonly asOfMs: number;
-  /** The backup's time in cluster uptime, which ignores clock jumps. Absent in release 1.0. */
+  /** When the backup was taken, on the cluster's monotonic clock. Release 1.0 did not store it. */
   readonly elapsedMs?: number;
-  /** True once the clock has stepped back past `asOfMs`, so that the backup's age is unknown. */
+  /** True once the clock was set back to before the backup's timestamp, so its age is unknown. */
   readonly isDateSuspect?: boolean;
-  /** Blobs dated from this time on may be in the backup too: a fast clock dated them too late. */
+  /**
+   * The earliest blob creation time that lay in the future when the backup began, due to a wrong
+   * clock. Blobs dated from then on look newer than the backup, but it may need their shards.
+   */
   readonly futureBlobsFromMs?: number;
   /** The external location and its retention; null for a backup on the storage disks. */
   readonly elsewhere: { readonly place: string; readonly keepUntilMs: number } | null;
-  /** False when shards that the backup references may have been deleted since. */
+  /** False once the backup no longer protects the shards it references from garbage collection. */
   readonly keepsShards: boolean;
   /** Null while the backup is being written. */
   readonly result: BackupResult | null;
 }
 
 export interface BackupResult {
-  /** The stores with a verified copy. */
+  /** The names of the disks or external locations that hold a verified copy of the backup. */
   readonly places: readonly string[];
   /** Size of one copy of the backup. */
   readonly sizeBytes: number;
@@ -57,7 +63,7 @@ export interface BackupResult {
 
 export type CompleteBackup = BackupEntry & { readonly result: BackupResult };
 
-/** The backup settings, entries and scheduling state, stored in the root group. */
+/** The list of metadata backups, with their settings and schedule. Stored in the root group. */
 export interface Catalog {
   readonly settings: BackupSettings;
   /** Oldest first. */
@@ -65,11 +71,11 @@ export interface Catalog {
   /** Number of backups that operators have requested. `served` counts those attempted. */
   readonly requested: number;
   readonly served: number;
-  /** Number of backup attempts so far. It selects which stored chunks are verified next. */
+  /** Number of backup attempts so far. Each verifies a different slice of the newest backup. */
   readonly rounds: number;
   /** True if stored backup chunks may be corrupt, so each must be verified before reuse. */
   readonly isSuspect: boolean;
-  /** Why the last backup on the storage disks failed, lacks a copy, or is corrupt. */
+  /** What went wrong with the last metadata backup to the cluster's own disks; null if nothing. */
   readonly failure: {
     readonly timeMs: number;
     readonly reason: string;

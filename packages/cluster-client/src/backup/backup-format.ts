@@ -115,7 +115,7 @@ export class BackupKey {
   readonly #contentKey: Buffer;
   readonly #nameKey: Buffer;
 
-  /** @param rootKey one root key, not a concatenation of several */
+  /** @param rootKey a single key, even during a rotation, when several are configured */
   constructor(rootKey: Buffer, clusterId: string) {
     const derive = (purpose: string): Buffer =>
       Buffer.from(hkdfSync('sha256', rootKey, clusterId, purpose, 32));
@@ -125,7 +125,7 @@ export class BackupKey {
     this.#nameKey = derive('backup names');
   }
 
-  /** Returns the key of a backup; null when none of the root keys is its key. */
+  /** Derives a backup's encryption key. Null if none of `rootKeys` has the backup's fingerprint. */
   static of({ clusterId, fingerprint }: BackupName, rootKeys: Buffer): BackupKey | null {
     const rootKey = splitRootKey(rootKeys).find((key) => fingerprintOf(key) === fingerprint);
     return rootKey === undefined ? null : new BackupKey(rootKey, clusterId);
@@ -154,7 +154,7 @@ export function encodeManifest(manifest: BackupManifest): Buffer {
   return encodeRecord({ format: FORMAT, ...manifest });
 }
 
-/** @throws StoreError INVALID_ARGUMENT for the format of another build */
+/** Decodes a backup manifest. @throws StoreError INVALID_ARGUMENT for an unsupported format */
 export function decodeManifest(content: Buffer): BackupManifest {
   const fields = decodeRecord(content) as { readonly format?: unknown };
   requireFormat('the backup', fields.format, FORMAT);

@@ -21,7 +21,7 @@ const STREAMS_MAX = 4;
 /** One snapshot of each Raft group. */
 export interface Snapshots {
   readonly groups: readonly { readonly group: string; readonly snapshot: SnapshotManifest }[];
-  /** The number of metadata nodes that serve these snapshots. */
+  /** The number of metadata nodes from which the Raft snapshots are read. */
   readonly sourceCount: number;
   read(group: string, fileId: SnapshotFile['id'], offsetBytes: number): Promise<Buffer>;
 }
@@ -29,7 +29,7 @@ export interface Snapshots {
 interface Copy {
   readonly store: BackupStore;
   readonly present: Set<string>;
-  /** Names of the store's objects that this backup or the previous one has read back intact. */
+  /** The objects in `store` that were read back intact during this backup or the previous one. */
   readonly verified: Set<string>;
 }
 
@@ -41,7 +41,7 @@ interface Copy {
  * W3 It writes no chunk that a store has intact. So a backup that was interrupted resumes.
  */
 export class BackupWriter {
-  /** The node that served the last backup. Prefer it: its unchanged files need no new upload. */
+  /** The metadata node that the last backup copied. Preferred, as unchanged files are skipped. */
   previousNodeId: string | null = null;
   writtenBytes = 0;
   /** The errors of the stores that have dropped out of this backup. */
@@ -49,7 +49,7 @@ export class BackupWriter {
   readonly #key: BackupKey;
   readonly #throttling: Throttling;
   #copies: Copy[] = [];
-  /** The chunks of the files of the last backups, by `keyOfFile`. */
+  /** The chunk list of each file already backed up, by `keyOfFile`, to skip unchanged files. */
   readonly #known = new Map<string, string[]>();
   /** Writes in flight, by chunk name, so that a chunk shared by two files is written only once. */
   readonly #writing = new Map<string, Promise<void>>();
@@ -59,7 +59,10 @@ export class BackupWriter {
     this.#throttling = throttling;
   }
 
-  /** Opens a writer. It reuses stored chunks, unverified if a `trustedIds` backup has them. */
+  /**
+   * Opens a writer that reuses the chunks already in `stores`. It verifies a chunk before reuse,
+   * unless the chunk belongs to one of the backups in `trustedIds`.
+   */
   static async open(
     stores: readonly BackupStore[],
     key: BackupKey,

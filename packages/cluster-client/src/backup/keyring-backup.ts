@@ -21,7 +21,7 @@ export function encodeKeyring(keyring: Keyring): string {
   return JSON.stringify(copy);
 }
 
-/** Signs an encoded keyring with the root key, for transport through the admin API. */
+/** Signs exported KMS keys with the root key, so that a restore can detect tampering. */
 export function signKeyring(text: string, rootKey: Buffer): string {
   return encryptText(rootKey, SIGNATURE_PURPOSE, hash('sha256', text));
 }
@@ -35,7 +35,8 @@ export function isSignedKeyring(text: string, signature: string, rootKeys: Buffe
  * Restores the keys and aliases that the keyring lacks, and returns the keys' ARNs. A customer
  * managed key is restored disabled, because somebody may have destroyed it on purpose.
  *
- * @param text must be authenticated: key wrapping protects neither a key's policy nor its owner
+ * @param text the exported keyring. The caller must have verified its integrity: only the key
+ *   material is encrypted, so an altered key policy or owner would go unnoticed here.
  * @throws StoreError before any change, when the root keys of `keyring` cannot unwrap a key
  */
 export async function restoreKeyring(keyring: Keyring, text: string): Promise<string[]> {
@@ -46,7 +47,8 @@ export async function restoreKeyring(keyring: Keyring, text: string): Promise<st
   for (const key of valid.map((each) => keyring.rewrapped(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
-    // Keys never lose their key material, so a stored record without any is not the backed-up key.
+    // Overwrite a stored key of the same id if it lacks the key material that the backup has. Keys
+    // never lose their material, so it cannot be the original.
     const isImpostor = ({ materials }: KeyRecord): boolean =>
       materials.length === 0 && key.materials.length > 0;
     const stored = await keyring.keys.update(key.keyId, (present) =>

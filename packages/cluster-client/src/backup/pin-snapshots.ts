@@ -58,9 +58,10 @@ export async function stateHashOf(context: BackupContext): Promise<string> {
 }
 
 /**
- * Pins a snapshot of each Raft group and runs `work` on them. So that successive backups share
- * files, they come from one voter of `root`, preferably `preferredId`. Groups that it does not host
- * come from nodes in its zone. If pinning fails or a file is corrupt, the next voter is tried.
+ * Pins a snapshot of each Raft group and runs `work` on them. They come from one voter of `root`,
+ * preferably `preferredId`, since backups share files only if taken from the same replica. Groups
+ * that it does not host come from nodes in its zone. If pinning fails or a file is corrupt, the
+ * next voter is tried.
  *
  * S1 Each snapshot has every write that was acknowledged before the call.
  * S2 `root` is pinned last. So it has each bucket, KMS key and placement group that a version
@@ -156,7 +157,8 @@ async function pinSnapshots(
           ...((await request({ action: 'lend', group, indexMin })) as PinnedSnapshot),
         });
       }
-      // This throws if an index group has split since its snapshot was taken (S4).
+      // Query each index group again, only to throw if it has split since its snapshot: the backup
+      // would lack the new group (S4).
       for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
         return { groups, sourceCount: pinningNodes.size, read, release };

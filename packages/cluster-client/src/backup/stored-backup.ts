@@ -27,7 +27,7 @@ export interface BackupChoice {
 export interface Verification {
   readonly id: string;
   readonly copies: readonly { readonly place: string; readonly damagedObjects: number }[];
-  /** True when every object is intact in at least one copy. */
+  /** True when each of the backup's files is intact in at least one store. */
   readonly isRestorable: boolean;
 }
 

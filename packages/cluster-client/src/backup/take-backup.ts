@@ -21,7 +21,7 @@ import { stateHashOf, withSnapshots } from './pin-snapshots';
 import type { BackupContext } from './pin-snapshots';
 import type { BackupStore } from './stores/backup-store';
 
-/** Most off-cluster backups on record. The rest of `BACKUPS_MAX` is for backups in the cluster. */
+/** How many of the `BACKUPS_MAX` recorded backups may be stored outside the cluster. */
 const EXTERNAL_BACKUPS_MAX = 90;
 
 export interface BackupRequest {
@@ -32,10 +32,11 @@ export interface BackupRequest {
 }
 
 /**
- * Takes a backup of a running cluster, verifies it, and records it in the catalog. Only one backup
- * at a time may be written to a store.
+ * Backs up a running cluster to each of `stores`, verifies the backup, and records it in the backup
+ * catalog. Only one backup at a time may be written to a store.
  *
- * T1 The backup is registered before any snapshot is taken, so garbage collection keeps its shards.
+ * T1 The backup enters the catalog before any metadata snapshot is taken, so garbage collection
+ *    keeps the shards that the snapshots reference.
  *
  * @returns the backup, and the errors of the stores that have no copy of it
  * @throws StoreError when no store has a copy
@@ -51,13 +52,14 @@ export async function takeBackup(
   const rootKeys = keys.map(fingerprintOf);
   const key = new BackupKey(required(keys[0], 'root key'), clusterId);
   const catalog = new BackupCatalog(context);
-  // Reuse stored chunks unverified only from cataloged backups. Older leftovers may be corrupt.
+  // Chunks of completed backups in `catalog` are trusted. Others are verified before reuse.
   const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
   const future = await findFutureBlobs(context);
   const [asOfMs, elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
-  // A restore picks the greatest id, so the new id must exceed even future-dated ones.
+  // Backup ids sort by time, and a restore picks the greatest. So the new id must exceed all
+  // earlier ones, even those that a wrong clock dated in the future.
   const earlier = [
     ...catalog.current.backups,
     ...writer.existing.filter((each) => each.clusterId === clusterId),
@@ -88,7 +90,8 @@ export async function takeBackup(
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-        // The retry takes new snapshots on another node, maybe hours later, so redate the backup.
+        // `withSnapshots` will retry on another node, maybe hours after we began. Redate the
+        // backup.
         [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
         await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;
@@ -109,8 +112,8 @@ export async function takeBackup(
 }
 
 /**
- * Finds the earliest blob id that a wrong clock dated in the future. Such a blob looks newer than
- * the backup, so its shards would otherwise not be retained for it.
+ * Finds the earliest future timestamp in any blob id, as left by a wrong clock. A backup protects
+ * only blobs older than itself from garbage collection, so it must record these as an exception.
  */
 async function findFutureBlobs(
   context: BackupContext,
@@ -122,7 +125,8 @@ async function findFutureBlobs(
     const firstMs = await metadata
       .queryIndex(group, 'FirstBlobTime', { fromMs }, { signal })
       .catch((error: unknown) => {
-        // Release 1.0 lacks this query. To be safe, assume that a blob is dated `fromMs`.
+        // Release 1.0 rejects `FirstBlobTime`. Assume the earliest possible answer, so that the
+        // backup retains the shards of all future-dated blobs.
         if (hasCode(error, 'INVALID_ARGUMENT')) return fromMs;
         throw error;
       });

@@ -38,7 +38,7 @@ export async function resolveBlobs(
       );
       page.forEach((blobId, index) => {
         const response = responses[index];
-        // The response may be too short. A missing entry must not count as "unreferenced".
+        // Omit a blob that got no answer, so that it is not mistaken for an unreferenced one.
         if (response !== undefined) resolved.set(blobId, response);
       });
     }
@@ -69,7 +69,7 @@ export function isUnreferenced(resolved: ReadonlyMap<string, Resolution>, blobId
   return resolved.get(blobId) === null;
 }
 
-/** False only if `resolved` shows the blob as unreferenced, or as written off by an operator. */
+/** True if the blob must be kept durable: it is not known to be unreferenced or declared lost. */
 export function needsProtection(
   resolved: ReadonlyMap<string, Resolution>,
   blobId: string,

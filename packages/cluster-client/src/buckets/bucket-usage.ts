@@ -15,7 +15,7 @@ export interface IndexAccess {
   readonly view: Pick<ClusterView, 'map' | 'waitForChange'>;
 }
 
-/** The usage of each bucket over all index groups, in the same order. It reads only counters. */
+/** Returns the usage counters of each of `buckets`, in order, summed over all index groups. */
 export async function readUsage(
   { metadata, view }: IndexAccess,
   buckets: readonly Pick<BucketRecord, 'bucketId'>[],
@@ -39,9 +39,9 @@ export async function readUsage(
 }
 
 /**
- * Starts a bucket's usage meters, and counts the bytes that it already holds.
+ * Turns on a bucket's usage counters, and initializes them by scanning what it already holds.
  *
- * @throws StoreError NOT_FOUND when a leader changes during a count
+ * @throws StoreError NOT_FOUND when a Raft leader changes during the scan
  */
 export async function startMeters(
   access: IndexAccess,

@@ -12,7 +12,7 @@ interface EventSource {
   readonly indexGroups: readonly string[];
   readonly bucketId: string;
   readonly name: string;
-  /** The bucket owner, who is charged for queued events. Needed only to register the consumer. */
+  /** The account whose event quota the log counts against. Needed only to register a consumer. */
   readonly owner?: string;
 }
 
@@ -33,8 +33,8 @@ export interface EventHandler {
 /**
  * Follows the changes to the versions of a bucket for one consumer, for example a replication rule.
  *
- * F1 Every change is handled at least once. The metadata groups store the position of the consumer,
- *    and it moves only after the handler has finished.
+ * F1 Every change is handled at least once. Each index group stores the position of the consumer,
+ *    which advances only after the handler has finished.
  * F2 The changes of a key are handled in their order, because all of them are in one index group.
  *    The groups are independent: a group without a leader does not stop the others.
  * F3 Only one process may run a consumer at a time. The caller holds a lease for this.
@@ -112,7 +112,6 @@ export class EventConsumer {
     while (cursor.position < cursor.end) {
       const { events, isGap } = await cursor.read(options);
       if (isGap) return null;
-      // The newest events may not be readable yet. The next `catchUp` handles them.
       if (events.length === 0) break;
       await handler.handle(events.filter(({ isMoved }) => !isMoved));
       await cursor.advance(cursor.position, options);
@@ -128,7 +127,8 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // Read each log's end with `advance(0)` before the rescan, which may miss later events.
+    // Note each log's end first (`advance(0)` only reads it), and later skip only that far: the
+    // scan in `compareAll` may miss changes made while it runs.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -160,15 +160,15 @@ export class EventCursor {
     this.end = end;
   }
 
-  /** Position of the next event to read. */
   get position(): number {
     return this.#position;
   }
 
   /**
    * Returns up to {@link BATCH_EVENTS} events; none at the end of the log. `isGap` is true if the
-   * log has dropped unread events before them. Callers must skip events with `isMoved`: another
-   * index group now owns their keys, and its log has them too.
+   * log has dropped unread events before them. Callers must skip events with `isMoved`, or they
+   * would be handled twice: their object keys now belong to another Raft group, whose log has them
+   * too.
    */
   async read(options: CallOptions = {}) {
     const { group, bucketId } = this.#key;

@@ -11,8 +11,9 @@ import { readEventLogs } from './read-event-logs';
 
 const POLL_MS = 250;
 /**
- * How often listeners replace their consumer of the event log, so that old events can be dropped.
- * Must be under half the interval of the cleanup job, or that would remove a consumer in use (T3).
+ * The event log retains events from the position of its oldest registered consumer. So listeners
+ * register a fresh consumer this often, and keep only the last two. Must be under half the interval
+ * of the cleanup job, which removes any consumer that it sees twice (T3).
  */
 const PERIOD_MS = 10_000;
 /** Events per read, which bounds the memory that a slow listener holds. */
@@ -28,19 +29,20 @@ interface TailParts {
   readonly clock: Clock;
 }
 
-/** Where a listener is in the log of one index group. */
+/** A streaming client's read position in one index group's log of bucket events. */
 interface TailCursor {
   /** Position of the next event to read. */
   position: number;
-  /** Names of the consumers that kept this log's events for streaming clients, at the last poll. */
+  /** The event log consumers registered on behalf of streaming clients, as of the last poll. */
   consumers: readonly string[];
 }
 
 /**
  * Streams bucket events to listeners, which may disconnect at any moment without cleaning up.
  *
- * T1 The event log retains events only for registered consumers. A bucket's listeners register one
- *    shared consumer every `PERIOD_MS` and remove all but the last two, which bounds the log.
+ * T1 The event log retains events only for registered consumers. A bucket's listeners register a
+ *    new shared consumer every `PERIOD_MS` and remove all but the last two. So the log retains only
+ *    the last two periods' events for them.
  * T2 A listener gets each event once, in order per key, or it gets an error.
  * T3 A cleanup job removes leftover consumers: those that it sees in two consecutive runs.
  * T4 All listeners of a process share one poll of each index group.
@@ -101,7 +103,7 @@ class BucketTail {
   readonly #bucket: Pick<BucketRecord, 'bucketId' | 'owner'>;
   readonly #parts: TailParts;
   readonly #options: { readonly signal: AbortSignal };
-  /** The listener's position in each event log, by Raft group name. */
+  /** The read position in this bucket's event log in each index group, by group name. */
   readonly #cursors = new Map<string, TailCursor>();
 
   constructor(
@@ -124,7 +126,6 @@ class BucketTail {
         if (log === null) throw eventsLost();
         const cursor = { position: log.next, consumers: consumersOf(log) };
         this.#cursors.set(parseIndexGroup(group).group, cursor);
-        // Remove the expired event log registrations of earlier clients, or they would pile up.
         await this.#removeExpired(group, cursor);
       }
     });
@@ -142,7 +143,8 @@ class BucketTail {
   async *read(group: string, log?: EventLogSummary): AsyncGenerator<readonly VersionEvent[]> {
     const cursor = required(this.#cursors.get(parseIndexGroup(group).group), 'log cursor');
     const consumers = log === undefined ? [] : consumersOf(log);
-    // A log is deleted with its last consumer, so only a surviving one proves it was not recreated.
+    // An event log is deleted when its last consumer leaves, and may be recreated later. If a
+    // consumer from our previous read is still registered, that has not happened.
     const isSameLog = consumers.some((name) => cursor.consumers.includes(name));
     if (log === undefined || !isSameLog || log.first > cursor.position) throw eventsLost();
     cursor.consumers = consumers;
@@ -156,7 +158,6 @@ class BucketTail {
       const events = await this.#parts.metadata
         .queryIndex(group, 'ReadEvents', args, this.#options)
         .catch(nullIfTransient);
-      // The newest events may not be readable yet. The next poll delivers them.
       if (events?.[0] === undefined) return;
       if (events[0].position > cursor.position) throw eventsLost();
       cursor.position += events.length;
@@ -167,12 +168,12 @@ class BucketTail {
 
   async #removeExpired(group: string, { consumers }: TailCursor): Promise<void> {
     const oldestKept = this.#consumerOf(-1);
-    // Keep at least one consumer: removing the last one deletes the event log that we are reading.
+    // If all consumers have expired, keep them: removing the last one would delete the event log.
     if (consumers.every((name) => name < oldestKept)) return;
     for (const name of consumers) if (name < oldestKept) await this.#set(group, name, false);
   }
 
-  /** Names the event log consumer for one interval of `PERIOD_MS`. The names sort by time. */
+  /** Names the event log consumer that listeners share for one period (T1). Names sort by time. */
   #consumerOf(periodsFromNow: number): string {
     const period = Math.floor(this.#parts.clock.wallMs() / PERIOD_MS) + periodsFromNow;
     return LISTENER_CONSUMER + String(period).padStart(10, '0');

@@ -3,7 +3,7 @@ import type { BucketScan, ScanPurpose } from '@azimuth/records';
 
 import type { CallOptions, MetadataClient } from '../metadata/metadata-client';
 
-/** The running or the last scan of each bucket for this purpose; null when there was none. */
+/** Each bucket's running or last scan of one kind, such as `lifecycle`; null if it had none. */
 export async function findScans<Purpose extends ScanPurpose>(
   metadata: Pick<MetadataClient, 'queryRoot'>,
   { bucketIds, purpose }: { readonly bucketIds: readonly string[]; readonly purpose: Purpose },

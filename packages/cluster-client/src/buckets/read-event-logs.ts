@@ -4,7 +4,7 @@ import type { MetadataClient } from '../metadata/metadata-client';
 
 const LOGS_LIMIT = 1_000;
 
-/** Reads the positions of the event logs of an index group. */
+/** Reads the bounds and consumer offsets of each bucket's event log in an index group. */
 export async function readEventLogs(
   metadata: Pick<MetadataClient, 'queryIndex'>,
   group: string,

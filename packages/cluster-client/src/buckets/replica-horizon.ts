@@ -3,7 +3,7 @@ import type { DocumentKind, RuleBacklog } from '@azimuth/records';
 
 const REASON_PREFIX = 'DstNeedsHorizon:';
 
-/** A replication destination that rejects versions as future-dated, and the latest such date. */
+/** The future date up to which a replication destination would have to accept versions. */
 interface NeededHorizon {
   readonly destination: string;
   /** YYYY-MM-DD, in UTC. */
@@ -23,7 +23,10 @@ export function horizonReason(timeMs: number): string {
   return REASON_PREFIX + new Date(timeMs).toISOString().slice(0, 10);
 }
 
-/** For each replication destination, the latest version date that it rejected as in the future. */
+/**
+ * A replication destination rejects versions dated beyond its horizon, a limit ahead of its clock.
+ * Returns the latest date that each one rejected, which its horizon needs to reach.
+ */
 export function neededHorizons(rules: readonly RuleBacklog[]): readonly NeededHorizon[] {
   const days = new Map<string, string>();
   for (const { destination, failed } of rules) {

@@ -13,7 +13,7 @@ export interface ReplicationBacklog extends CopyBacklog {
   readonly undated: readonly string[];
   /** The scans that queue existing versions for replication, running or finished. */
   readonly scans: readonly BucketScan<(typeof REPLICATION_SCANS)[number]>[];
-  /** The last `verify --repair`, running or finished, that found replicas missing. */
+  /** The last run of `azimuth replication verify --repair` that found replicas missing. */
   readonly repair: BucketScan<'replication-repair'> | null;
 }
 
@@ -74,11 +74,13 @@ export function recoveryPointOf(
   );
   if (hasFailed || undated.includes(destination)) return null;
   const sinceMs = oldest.find((copy) => copy.destination === destination)?.sinceMs;
-  // The result is unknown during a repair: it may yet find older versions that never arrived.
+  // Return null if `verify --repair` is running, or ended after the time we would return: it finds
+  // missing replicas of any age.
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;
-  // Backfilling existing versions dates them by when they were queued, which hides the true lag.
+  // If a scan for existing versions ran since `sinceMs`, the result is unknown: such a scan dates
+  // versions by when it queued them, so they may be much older than they seem.
   const isScanned = scans.some(({ finishedMs }) => (finishedMs ?? Infinity) >= sinceMs);
   return isScanned ? null : Math.min(sinceMs, readMs);
 }

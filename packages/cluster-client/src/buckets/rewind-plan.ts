@@ -30,7 +30,8 @@ export async function planRewind(
   });
   const pages = await overIndexGroups(view, async (groups) => {
     const firsts = await mapLimited(groups, GROUPS_IN_PARALLEL, (group) => plan(group));
-    // The merged page ends at `end`. Keep querying groups that stopped before it with no result.
+    // The index groups' pages are merged up to the key `end`. A group that returned an empty page
+    // before reaching `end` may still have steps in that range, so keep querying it.
     const end = lastKeyOf(firsts);
     return mapLimited(firsts, GROUPS_IN_PARALLEL, async (first) => {
       let page = first;

@@ -9,9 +9,9 @@ import type { VersionPage } from './scan-versions';
 
 const ATTEMPTS_MAX = 5;
 /**
- * Time limit for opening a snapshot in all index groups. After opening its own, a group
- * acknowledges no write for `SCAN_HOLD_MS`. If all open within that time, no snapshot has a write
- * that depends on one that another lacks. The 10 % margin covers clock drift.
+ * Time limit for opening a snapshot in all index groups. After opening its own, each group
+ * acknowledges no write for `SCAN_HOLD_MS`. If all these pauses overlap, the snapshots together
+ * show one consistent point in time. The 10 % margin covers clock drift.
  */
 const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
 
@@ -19,7 +19,7 @@ const OPENING_MS_MAX = 0.9 * SCAN_HOLD_MS;
  * Yields the versions of a bucket as they were at one moment, in the order of `scanVersions`.
  *
  * @throws StoreError NOT_FOUND when a leader changes meanwhile; OVERLOADED when the index groups
- *   are too slow to agree on a moment
+ *   repeatedly fail to all open their snapshots within `OPENING_MS_MAX`
  */
 export async function* scanSnapshot(
   { metadata, view, clock }: IndexAccess & { readonly clock: Clock },

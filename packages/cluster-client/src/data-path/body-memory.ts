@@ -8,7 +8,7 @@ import type { Allocation } from './stripe-pool';
 
 const MIB = 1024 * 1024;
 const READ_AHEAD_BYTES_MAX = 96 * MIB;
-/** An account with more concurrent reads gets no read-ahead: it keeps the disks busy anyway. */
+/** Above this many concurrent reads, an account gets no read-ahead: the disks are busy anyway. */
 const READS_WITH_READ_AHEAD_MAX = 128;
 /** Limits on the shard I/O that this process has in flight, which keep disk queues short. */
 const IO_BYTES_MAX = 48 * MIB;
@@ -16,8 +16,8 @@ const IO_ALLOCATIONS_MAX = 512;
 /** Uploads up to this size have a queue of their own, so they never wait behind large ones. */
 const SMALL_UPLOAD_BYTES_MAX = 192 * 1024;
 /**
- * An account's small and anonymous uploads wait for buffers in a separate queue, named by this
- * prefix plus the account. That queue may use half of the memory that other queues are not using.
+ * Name prefix of an account's second queue for upload buffers, for uploads that are small or
+ * anonymous. That queue is limited to half of the memory that other queues are not using.
  */
 const HALF_SHARE = 'half ';
 /** Number of upload buffers that one account's large uploads must leave free for other uploads. */
@@ -26,17 +26,17 @@ const UPLOADS_LEFT_MIN = 4;
 type Direction = 'writing' | 'reading';
 
 /**
- * The memory for the bodies in flight, in three pools (docs/decisions/0042-backpressure.md).
+ * Buffer pools for uploads, read-ahead and shard I/O (docs/decisions/0042-backpressure.md).
  *
- * B1 An upload waits once for its buffer, while it holds nothing, and keeps it to its end.
+ * B1 An upload waits for memory only once, while it holds none, and keeps its buffer until done.
  * B2 Read-ahead and double buffering are optional: nobody waits for them.
  * B3 The holder of an I/O buffer waits only for storage nodes, never for a client or for more
  *    memory. So the queue for these buffers always drains, and needs no timeout.
  */
 export class BodyMemory {
-  /** Upload buffers, held for as long as the client takes to send (B1). */
+  /** Upload buffers. Each is held until its upload ends, however slowly the client sends. */
   readonly uploads: StripePool;
-  /** Number of blob reads in progress, by sender. The readers update it. */
+  /** Number of blob reads in progress for each requester, used to limit its read-ahead. */
   readonly reads = new Tally<string | undefined>();
   /** Read-ahead buffers for downloads, held until the client has received their bytes. */
   readonly #readAhead: StripePool;
@@ -48,8 +48,8 @@ export class BodyMemory {
     const ioBytes = Math.min(IO_BYTES_MAX, Math.floor(arena.freeBytes / 4));
     const readAheadBytes = Math.min(READ_AHEAD_BYTES_MAX, Math.floor((arena.freeBytes * 3) / 8));
     const shared = { arena, clock, share: 3 / 4 };
-    // Slow clients hold buffers for long, which fragments memory. So keep their buffers out of the
-    // last `ioBytes`, which are reserved for shard I/O (B3).
+    // Keep upload and read-ahead buffers out of the last `ioBytes` of memory. Slow clients hold
+    // them for long, which would fragment the space that shard I/O needs (B3).
     const ofClients = { ...shared, allocationsMax: transfersMax, endMax: memory.length - ioBytes };
     const budgetBytes = arena.freeBytes - ioBytes - readAheadBytes;
     const uploadsMax = Math.min(transfersMax, budgetBytes / MIB);

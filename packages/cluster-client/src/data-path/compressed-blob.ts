@@ -14,7 +14,7 @@ const ENTRY_BYTES = 4;
 const RATIO_MAX = 0.9;
 /** A blob is stored uncompressed if this many frames at its start compress poorly. */
 const TRIAL_FRAMES = 4;
-/** Frames cached when a blob is compressed to learn its size. Writing it recompresses the rest. */
+/** How many compressed frames of a blob are cached between measuring its size and writing it. */
 const KEPT_FRAMES = 4;
 
 /** Pushes bytes `[from, to)` of a blob or stream into a sink. */
@@ -54,7 +54,7 @@ export async function compressedSource(
 
 /**
  * Returns a reader of the object's bytes, given a reader of the compressed blob. It rejects with
- * SHARD_CORRUPT when a frame fails its CRC-32 or has another size.
+ * SHARD_CORRUPT when a gzip frame fails its CRC-32 or decompresses to the wrong size.
  */
 export function decompressingReader(read: RangeReader, plainBytes: number): RangeReader {
   return async ({ from, to }, sink) => {

@@ -20,7 +20,8 @@ export interface DataPathOptions {
   readonly clock: Clock;
   /**
    * The creation time to put in new blob ids. Backups and garbage collection read a blob's age from
-   * it. Default: `clock`, which is safe only on a gateway, where a skewed clock fails requests.
+   * it, so it must be roughly right. Default: `clock`. That is safe only on a gateway: if its clock
+   * is over 15 minutes off, it rejects signed requests with RequestTimeTooSkewed.
    */
   readonly blobTimeMs?: (() => number) | undefined;
   readonly random: Random;

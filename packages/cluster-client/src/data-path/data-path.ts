@@ -10,8 +10,8 @@ export interface StoredRange extends ByteRange {
    */
   readonly isUnchecked?: boolean | undefined;
   /**
-   * Set if the consumer always accepts a whole chunk of this size, counted from `from`, without
-   * backpressure. When memory is low, the read then prefetches only to the end of that chunk.
+   * Set if the consumer can stall only between chunks of this size, counted from `from`. When
+   * memory is low, prefetching stops at the chunk's end, so that a stall ties up no buffers.
    */
   readonly chunkBytes?: number;
 }
@@ -36,9 +36,9 @@ export interface WriteOptions {
   readonly storageClass?: string | undefined;
   /** True to store a non-empty body as a blob even when it is small enough to inline. */
   readonly isBlob?: boolean;
-  /** The account whose memory share is charged. If absent, no share limit applies. */
+  /** The account whose limit on upload buffer memory applies. If absent, none does. */
   readonly sender?: string | undefined;
-  /** True for an anonymous upload. It gets a small memory share, on top of the bucket owner's. */
+  /** True for an anonymous upload, whose buffer memory is limited separately from `sender`'s. */
   readonly isAnonymous?: boolean;
   /** Limits the wait for memory, which comes before the first byte is read. Default: no limit. */
   readonly admission?: QueueTimeout | undefined;
@@ -47,7 +47,6 @@ export interface WriteOptions {
 
 export interface WrittenBody {
   readonly data: CommittedData;
-  /** Number of bytes that came from the source. */
   readonly sizeBytes: number;
   /** Raw digests of the bytes that came from the source, big-endian for CRCs. */
   readonly digests: ReadonlyMap<ChecksumAlgorithm, Buffer>;

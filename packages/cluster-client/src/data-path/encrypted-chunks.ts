@@ -33,7 +33,7 @@ export interface BodyKey {
   readonly innerKey: Buffer | null;
   /** Bucket id and object key, authenticated as associated data. */
   readonly name: string;
-  /** True if the body arrived already encrypted, so a bad GCM tag need not be our corruption. */
+  /** True if another cluster encrypted the data, so it may have been corrupt before it arrived. */
   readonly isForeign?: boolean;
 }
 
@@ -88,7 +88,7 @@ export function encryptingSink(keys: BodyKey, stream: EncryptedStream, sink: Byt
     open.missingBytes -= piece.length;
     return open.outer.update(open.inner?.update(piece) ?? piece);
   };
-  // Not `async`, for speed: each returned promise pauses and resumes the upload's socket.
+  // Not `async`, for speed: a promise signals backpressure, which pauses the upload's socket.
   const push = (bytes: Uint8Array, sent?: Buffer): Promise<void> | undefined => {
     if (sent !== undefined) freeBuffer(sent);
     if (current?.missingBytes === 0) {

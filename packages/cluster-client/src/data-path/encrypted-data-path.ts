@@ -13,7 +13,7 @@ import type { BodyKey } from './encrypted-chunks';
  * Wraps a data path to encrypt one version's body. Digests cover the plaintext. The erasure code
  * and the page checksums see only ciphertext, so repair and scrub need no key (E-10).
  *
- * @param firstNumber the part number of the first write, or 0. Each further write counts up.
+ * @param firstNumber the first write's part number, or 0 if not multipart. Each write adds one.
  */
 export function encryptedDataPath(stored: DataPath, keys: BodyKey, firstNumber = 0): DataPath {
   let nextNumber = firstNumber;

@@ -6,7 +6,7 @@ const HEDGE_DELAY_MS_MAX = 750;
 /** Hedged reads as a fraction of all reads. Bounds the load added to an already slow cluster. */
 const HEDGE_RATIO = 0.05;
 const HEDGE_TOKENS_MAX = 20;
-/** How far below zero the hedge token bucket may go to replace stalled or failed reads. */
+/** Extra reads by which the budget for hedged reads may be overdrawn when reads stall or fail. */
 const HEDGE_DEBT_MAX = 20;
 const SAMPLES = 256;
 const RECOMPUTE_EVERY = 32;
@@ -33,11 +33,11 @@ interface DiskLatency {
 export interface ReadCounts {
   /** Shard reads that client requests would need even if no disk were slow or failed. */
   readonly primary: number;
-  /** Reads sent in addition to a slow one. */
+  /** Number of extra shard reads sent because another read was slow. */
   readonly hedge: number;
   /** Reads sent to test whether a slow disk is still slow. */
   readonly probe: number;
-  /** Reads sent for an unavailable shard: to replace a failed read, or to decode the shard. */
+  /** The number of extra reads sent because a shard was unavailable or its read failed. */
   readonly replacement: number;
 }
 
@@ -99,7 +99,7 @@ export class ReadHedging {
     this.#tokens = Math.min(HEDGE_TOKENS_MAX, this.#tokens + requests * HEDGE_RATIO);
   }
 
-  /** Takes tokens for hedged reads; false if too few. With `isStalled`, some debt is allowed. */
+  /** Takes a token per hedged read, if available. A very slow read (`isStalled`) may overdraw. */
   trySpend(requests: number, isStalled = false): boolean {
     const floor = isStalled ? -HEDGE_DEBT_MAX : 0;
     if (this.#tokens - requests < floor) return false;
@@ -108,7 +108,7 @@ export class ReadHedging {
     return true;
   }
 
-  /** Charges reads that replace failed ones to the hedge budget. They are never refused (E2). */
+  /** Counts retries of failed reads against the limit on hedged reads, but never refuses them. */
   replace(requests: number): void {
     this.#counts.replacement += requests;
     this.#tokens = Math.max(-HEDGE_DEBT_MAX, this.#tokens - requests);
@@ -129,7 +129,7 @@ export class ReadHedging {
     return true;
   }
 
-  /** Records a probe's latency. It replaces the disk's average, which has become stale. */
+  /** Records a test read of a disk avoided as slow. Its latency replaces the outdated average. */
   recordProbe(diskId: DiskId, lengthBytes: number, elapsedMs: number): void {
     const latency = this.#disks.get(diskId);
     if (latency === undefined) return;

@@ -78,7 +78,7 @@ interface OpenWindow {
   readonly isRead: Promise<void>;
   /** The byte range of the blob that `reader` fetches. */
   readonly range: ByteRange;
-  /** True if the buffer may be held while waiting for the client; false if other I/O needs it. */
+  /** True if `reader` has a read-ahead buffer, the only kind that may wait for a slow client. */
   readonly isReadAhead: boolean;
 }
 
@@ -121,7 +121,8 @@ export async function readBlob(
       current.reader.release();
     }
   } catch (error) {
-    // Locate and report the corrupt shard now, because the retry may choose other shards.
+    // This read skipped the page checksums, so a corrupt shard shows only as a decryption failure.
+    // Find and report that shard now, because the caller's retry may read other shards.
     if (isUnchecked === true && hasCode(error, 'DECRYPTION_FAILED'))
       await current?.reader.findCorruption();
     throw error;
@@ -132,7 +133,7 @@ export async function readBlob(
   }
 }
 
-/** Returns the blob offset at which a read starting at `from` ends when read-ahead is off. */
+/** Returns the end offset of the next small piece of `range` to read, starting at `from`. */
 function stepEnd(range: StoredRange, from: number): number {
   const { chunkBytes = Infinity } = range;
   const chunkEnd = from - ((from - range.from) % chunkBytes) + chunkBytes;
@@ -160,7 +161,7 @@ async function pushInPlace(
   }
 }
 
-/** Pushes a copy of the fetched bytes, so that a slow client holds no I/O buffer (B3). */
+/** Writes a copy of the fetched bytes to `sink`, so that a slow client pins no read buffer (B3). */
 async function pushCopy(
   layout: StripeLayout,
   { reader, range }: OpenWindow,
@@ -201,7 +202,7 @@ function blockParts(layout: StripeLayout, range: ByteRange): BlockPart[] {
   return parts;
 }
 
-/** Intersects a block with `range` of the blob. Returns a shard range, or null when empty. */
+/** The bytes of blob `range` that one shard holds in one stripe, as shard offsets; else null. */
 function blockPart(
   layout: StripeLayout,
   block: { readonly stripe: number; readonly shard: number },

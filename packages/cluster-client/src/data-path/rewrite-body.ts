@@ -9,20 +9,20 @@ import { compressedSource } from './compressed-blob';
 import type { RangeReader } from './compressed-blob';
 import type { DataPath, WriteOptions } from './data-path';
 
-/** The parts of a body are packed into blobs of this size, unless that would make too many. */
+/** Blob size of a rewritten body, unless it would then need more than `PACKS_MAX` blobs. */
 const PACK_BYTES = 1024 ** 3;
 const PACKS_MAX = 10_000;
 
 export interface RewriteOptions extends Omit<WriteOptions, 'digests' | 'isBlob'> {
   /** True to compress each blob that shrinks enough. */
   readonly isCompressed: boolean;
-  /** The data path for the copy, if its encryption differs from the original's. */
+  /** Writes the copy, if it needs other encryption. Default: the original's `DataPath`. */
   readonly target?: DataPath;
 }
 
 /**
- * Writes a new copy of a body that is not empty. Then it reads both from the disks and compares
- * them. The caller commits the result.
+ * Copies a non-empty object's data to new blobs, then reads back the copy and the original and
+ * compares them. The caller commits the result to the metadata.
  *
  * @throws StoreError CHECKSUM_MISMATCH, and the errors of `DataPath`. The copy is then discarded.
  */
@@ -56,7 +56,7 @@ export async function rewriteBody(
   }
 }
 
-/** Concatenates the blobs of several writes into one object body. No write may be inline. */
+/** Joins several writes into one object body. Each must be in blobs, not inline in metadata. */
 export function joinData(parts: readonly CommittedData[]): CommittedData {
   assert(
     parts.every(({ inline }) => inline === null),

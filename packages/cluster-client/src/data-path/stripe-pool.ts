@@ -6,7 +6,7 @@ export interface StripePoolOptions extends Required<Pick<FairSemaphoreOptions, '
   readonly arena: Arena;
   /** The most that all allocations together may hold. */
   readonly budgetBytes: number;
-  /** The most allocations at a time. Each stands for the sockets and files of one transfer. */
+  /** Most concurrent allocations. This also bounds transfers, and so their file descriptors. */
   readonly allocationsMax: number;
   /** Allocations end at or below this offset of the arena. */
   readonly endMax?: number;
@@ -21,9 +21,9 @@ export interface Allocation {
   free(): void;
 }
 
-/** Pool usage above which more read-ahead and double buffering add no throughput. */
+/** Pool usage above which callers skip optional buffers, as more would add no throughput. */
 const TIGHT_BYTES_MAX = 64 * 1024 * 1024;
-/** Retry interval of an allocation that fits the budget, but finds no contiguous free range. */
+/** Retry interval of an allocation when enough memory is free, but it is too fragmented. */
 const RETRY_MS = 10;
 
 /** Allocates ranges of the codec's memory within a budget, through a fair queue. */
@@ -45,7 +45,7 @@ export class StripePool {
     return this.#budget.waitingCount;
   }
 
-  /** True when callers should take only the memory that they need to make progress. */
+  /** True when memory is low, so callers should allocate only what they need to make progress. */
   get isTight(): boolean {
     return this.#usedBytes > Math.min(TIGHT_BYTES_MAX, this.#options.budgetBytes / 2);
   }
@@ -53,7 +53,7 @@ export class StripePool {
   /**
    * Returns null unless the memory is available at once.
    *
-   * @param account whose share it counts for; absent for work of the cluster itself
+   * @param account the account to charge for the memory; absent for the cluster's own work
    */
   tryAllocate(sizeBytes: number, account?: string): Allocation | null {
     const release = this.#budget.tryAcquire(account, this.#chargeOf(sizeBytes));
@@ -90,7 +90,7 @@ export class StripePool {
     throw limitReached('bodyMemoryBytes', this.#usedBytes, budgetBytes);
   }
 
-  /** The bytes charged to the budget, rounded up so that at most `allocationsMax` buffers fit. */
+  /** A buffer's cost in the budget. The minimum cost allows at most `allocationsMax` buffers. */
   #chargeOf(sizeBytes: number): number {
     const { budgetBytes, allocationsMax } = this.#options;
     return Math.max(sizeBytes, Math.floor(budgetBytes / allocationsMax));

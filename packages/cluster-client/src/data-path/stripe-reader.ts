@@ -86,7 +86,7 @@ export class StripeReader {
   readonly #damaged = new Set<number>();
   /** Disks whose node refused or cut the last connection, and so seems down rather than busy. */
   readonly #unreached = new Set<DiskId>();
-  /** Disks that were marked down and also failed a last-resort read (R5). Retries skip them. */
+  /** Disks that were tried despite being marked down (R5), and failed. Retries skip them. */
   readonly #confirmedDown = new Set<DiskId>();
   #candidates: ShardReader[] = [];
   #isRead = false;
@@ -105,7 +105,7 @@ export class StripeReader {
     onAbort(signal, this.#cancel);
   }
 
-  /** Returns a reader with read-ahead memory for the wanted shards, or null when none is free. */
+  /** Returns a reader with a read-ahead buffer, or null if there is no free memory for one. */
   static tryReadAhead(
     context: DataPathContext,
     window: ShardWindow,
@@ -121,7 +121,7 @@ export class StripeReader {
     return reader;
   }
 
-  /** Reads the blocks. Always call `release`. Errors: TOO_FEW_SHARDS, ZONE_OUT, CANCELLED. */
+  /** Reads the stripe. Even if it fails (TOO_FEW_SHARDS, ZONE_OUT, CANCELLED), call `release`. */
   read(): Promise<void> {
     const reading = this.#read();
     // On failure, free the I/O buffer now: a slow client may delay `release` for a long time.
@@ -155,7 +155,7 @@ export class StripeReader {
     this.#isRead = true;
   }
 
-  /** Copies a replicated blob's bytes from the I/O buffer to the read-ahead buffer at `offset`. */
+  /** For a replicated blob, copies the bytes just read to `offset` in the codec's memory. */
   #moveCopyTo({ offset }: Allocation): void {
     if (this.#window.blob.profile.k > 1) return;
     const [first] = this.#done.values();
@@ -172,8 +172,8 @@ export class StripeReader {
   }
 
   /**
-   * Builds the error for a read that got too few shards (S-4). It is ZONE_OUT if a one-zone
-   * placement group's nodes are only down or unreachable, and otherwise TOO_FEW_SHARDS.
+   * Builds the error for a read that got too few shards (S-4): ZONE_OUT if all shards are in one
+   * zone and enough of them still exist but are unreachable, and otherwise TOO_FEW_SHARDS.
    */
   #tooFew({ zone, slots, profile }: PlacementGroup): StoreError {
     const map = this.#context.view.map();
@@ -206,7 +206,7 @@ export class StripeReader {
     return this.#context.codec.memory.subarray(offset, offset + this.#lengthBytes);
   }
 
-  /** Rereads the same shards with checksums, and reports the corrupt ones. Never rejects. */
+  /** Rereads the fetched shards, verifying checksums, and reports corrupt ones. Never rejects. */
   async findCorruption(): Promise<void> {
     const reads = [...this.#done.values()].map(({ reader }) =>
       this.#readShard(reader, false, { signal: this.#parent }).catch((error: unknown) => {
@@ -216,7 +216,7 @@ export class StripeReader {
     await Promise.all(reads);
   }
 
-  /** Frees the memory when no read writes into it any more. Never throws. */
+  /** Cancels running shard reads, and frees their buffers once they have ended. Never throws. */
   release(): void {
     offAbort(this.#parent, this.#cancel);
     const free = (): void => {
@@ -266,7 +266,7 @@ export class StripeReader {
         .then(
           () => hedging.recordProbe(diskId, lengthBytes, clock.monotonicMs() - startedMs),
           (error: unknown) => {
-            // Client reads avoid this slow disk and would not find the damage, so report it here.
+            // Report corruption that this latency probe finds, as normal reads avoid a slow disk.
             if (isDamage(error)) this.#noteDamage({ shardIndex, diskId }, error);
           },
         )
@@ -348,7 +348,7 @@ export class StripeReader {
     return blob.profile.k > 1 && [...wanted].every((shard) => this.#done.has(shard));
   }
 
-  /** True when the reads in progress would suffice if they all succeeded. */
+  /** True if the finished and pending reads cover all wanted shards, or any k shards. */
   #canBecomeEnough(): boolean {
     const { blob, wanted } = this.#window;
     if (this.#shortfall() <= 0) return true;
@@ -380,9 +380,9 @@ export class StripeReader {
   }
 
   /**
-   * Aborts shard reads from nodes that are marked down, so that they do not pile up in memory. If
-   * the node was already down when the read began, the read is a last resort (R5), and is aborted
-   * only if it stalls and its disk has failed recently.
+   * Aborts shard reads from nodes that are marked down, so that they do not pile up in memory. A
+   * read sent to a node that was already down had no better source (R5), so it is aborted only if
+   * it stalls and its disk has failed recently.
    */
   #abandonDown(isStalled: boolean): void {
     const { view } = this.#context;
@@ -398,7 +398,7 @@ export class StripeReader {
     for (const reader of readers) this.#start(reader);
   }
 
-  /** Assigns buffer space to the shards about to be read, and to those to be decoded (R6). */
+  /** Assigns buffer space to the shards that `readers` fetch, and to any decoded from them (R6). */
   async #assignBuffers(readers: readonly ShardReader[]): Promise<void> {
     const { blob, wanted } = this.#window;
     const { k, m } = blob.profile;

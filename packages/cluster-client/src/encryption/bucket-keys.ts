@@ -18,13 +18,13 @@ import type { Kms } from './kms';
 const KEY_BYTES = 32;
 /** Most S3 Bucket Keys per bucket. Beyond that, a KMS key wraps each object's data key directly. */
 const KMS_KEYS_MAX = 200;
-/** How long an unwrapped bucket key stays cached. A keyring change invalidates it. */
+/** How long a decrypted bucket key stays cached, unless a KMS key changes first. */
 const KEY_CACHE_TTL_MS = 1_000;
 const ATTEMPTS_MAX = 10;
 
 type Change = (keys: readonly BucketKey[]) => Promise<readonly BucketKey[]>;
 
-/** Creates, unwraps and rotates the bucket keys in bucket records. Errors: those of `Kms`. */
+/** Creates, unwraps and rotates per-bucket encryption keys. Passes on the errors of `Kms`. */
 export class BucketKeys {
   readonly #kms: Kms;
   readonly #options: KeyringOptions;
@@ -42,8 +42,9 @@ export class BucketKeys {
   }
 
   /**
-   * Returns the bucket key for new versions under `kmsKey` (null: SSE-S3), creating it on first
-   * use. For a KMS key, returns null when a quota or rate limit prevents the creation.
+   * Returns the key that wraps new objects' data keys under `kmsKey` (null: SSE-S3), and its
+   * position in the bucket's key list. Creates it on first use. With a `kmsKey`, returns null if a
+   * quota or rate limit prevents that.
    */
   async current(
     bucket: BucketRecord,

@@ -42,7 +42,7 @@ export class DataKey {
     return this.#secret.length % KEY_BYTES === 0 ? null : this.#secret.subarray(-ETAG_KEY_BYTES);
   }
 
-  /** Returns a data path that encrypts and decrypts the version, or one of its parts. */
+  /** Wraps `stored`, so that it encrypts written data and decrypts read data with this key. */
   over(stored: DataPath, partNumber = 0): DataPath {
     const secret = this.#secret;
     const innerKey =

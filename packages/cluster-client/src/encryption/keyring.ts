@@ -36,7 +36,6 @@ export interface KeyRecord {
   readonly createdMs: number;
   readonly state: 'Enabled' | 'Disabled' | 'PendingDeletion';
   readonly deletionMs?: number | undefined;
-  /** The automatic rotation schedule, if enabled. */
   readonly rotation?: { readonly days: number; readonly nextMs: number } | undefined;
   /** Wrapped key versions, oldest first. The last one encrypts. Empty for an external key. */
   readonly materials: readonly {
@@ -46,7 +45,7 @@ export interface KeyRecord {
   }[];
   /** The name of the key in the key server. */
   readonly externalKey?: string | undefined;
-  /** Azimuth created the key for S3, and no client can change it. */
+  /** True for a key created automatically, like AWS's `aws/s3`. No client can change it. */
   readonly isManaged?: true;
   /** The key policy in JSON, with principals resolved to unique ids as in a bucket policy. */
   readonly policy: string;
@@ -152,7 +151,7 @@ export class Keyring {
       this.keys.update(
         keyId,
         (existing) => existing ?? (key.externalKey === undefined ? this.rotated(key) : key),
-        // The key that S3 creates for an account is exempt from quota, or uploads could fail.
+        // Charge no account's quota for a key created automatically, or uploads could fail.
         () => (key.isManaged === true ? undefined : key.accountId),
       );
     return key.isManaged === true
@@ -170,7 +169,8 @@ export class Keyring {
           if (key === null) throw keyNotFound(keyId);
           return change(key);
         },
-        // Charge no account's quota for a state change, so a key can always be disabled or deleted.
+        // The account whose metadata quota is charged for the record. None if the key's state
+        // changes, so that an account over quota can still disable or delete keys.
         (next, before) => (next.state === before?.state ? next.accountId : undefined),
       );
     return this.limiter.changeDocument(accountId, store, () => this.keys.all().get(keyId));
@@ -178,7 +178,8 @@ export class Keyring {
 
   /** Returns the key with new material. The old material still decrypts. */
   rotated(key: KeyRecord, cause?: RotationCause): KeyRecord {
-    // Throw if our root key cannot unwrap existing material: other nodes could not unwrap ours.
+    // Test our root key by unwrapping any existing key material, which throws on failure. With a
+    // wrong root key, we would store new material that no other node can unwrap.
     const witness = [key, ...this.keys.all().values()].find(
       ({ materials }) => materials.length > 0,
     );
@@ -262,7 +263,7 @@ export class Keyring {
     return destroyed;
   }
 
-  /** Finds or creates an account's managed key. Its id is derived, so racing gateways agree. */
+  /** Finds or creates an account's default KMS key. A deterministic id prevents duplicates. */
   async #managed(accountId: string, description: string): Promise<KeyRecord> {
     const { view, defaultExternalKey: externalKey } = this.#options;
     const id = createHash('sha256')

@@ -70,7 +70,7 @@ export class Kms {
   async #locate(key: KeyRecord, locator: Buffer): Promise<Buffer> {
     if (key.externalKey !== undefined) return this.driver.unwrap(key.externalKey, locator);
     const version = Number(locator.toString());
-    // Reread the key for an unknown version: another process may have seen a rotation first.
+    // If our cached KMS key lacks this key version, reread it: it may have just been rotated.
     const newest = version < key.materials.length ? key : await this.keyring.keys.read(key.keyId);
     return this.keyring.material(newest ?? key, version);
   }
@@ -80,7 +80,7 @@ export class Kms {
 export function keyIdOfCiphertext(ciphertext: Buffer): string {
   if (ciphertext.length < LOCATOR_AT || ciphertext[0] !== FORMAT)
     throw new StoreError('DECRYPTION_FAILED');
-  // `formatUuid` overwrites the version and variant bits, so an altered key id could still match.
+  // Avoid `formatUuid`: it overwrites the UUID's version and variant bits, hiding tampering there.
   const hex = ciphertext.toString('hex', 1, LOCATOR_AT - 2);
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }

@@ -9,9 +9,9 @@ const RECORD = 'cluster';
 
 /** Records which root keys encrypt the secrets in the metadata. The first gateway writes it. */
 export interface RootKeyRecord {
-  /** Root key fingerprints. The first key encrypts; others remain until rotation completes. */
+  /** Fingerprints of the root keys needed to decrypt all secrets. The first encrypts new ones. */
   readonly needed: readonly string[];
-  /** A request id. When it changes, every node reports which root keys it holds. */
+  /** Set this to a new value to make every node report which root keys it holds. */
   readonly rollCall?: string | undefined;
 }
 
@@ -42,7 +42,7 @@ export class RootKey {
     this.#keys = rootKeysOf(rootKey);
   }
 
-  /** The fingerprints of the keys in the settings. */
+  /** The fingerprints of the root keys configured for this process. */
   get held(): readonly string[] {
     return [...this.#keys.keys()];
   }
@@ -85,7 +85,7 @@ export function rootKeysOf(rootKey: Buffer | null | undefined): ReadonlyMap<stri
   return new Map(keys.map((key) => [fingerprintOf(key), key]));
 }
 
-/** Concatenates root keys by fingerprint. @throws StoreError KMS_UNAVAILABLE if one is missing */
+/** Concatenates the keys with the `needed` fingerprints. @throws StoreError KMS_UNAVAILABLE */
 export function selectRootKeys(
   held: ReadonlyMap<string, Buffer>,
   needed: readonly string[],

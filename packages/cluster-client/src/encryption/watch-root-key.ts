@@ -5,9 +5,9 @@ import { WATCH_AGE_MAX_MS } from '../view/cluster-view';
 import type { ClusterView } from '../view/cluster-view';
 import type { RootKey } from './root-key';
 
-/** A node that lacks a root key repeats its report this often. */
+/** How often a node that lacks a root encryption key logs that and reports it to the cluster. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** Initial interval between checks of this node's root key against the cluster's. It then grows. */
+/** First interval of polling whether this node has the cluster's root keys. It then doubles. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {
@@ -44,7 +44,7 @@ export function watchRootKey(rootKey: RootKey, options: WatchOptions): () => voi
   };
 }
 
-/** Returns the not-ready reason of a node that lacks a root key; null when it lacks none. */
+/** Explains which root keys this node still needs to become ready; null if it has them all. */
 export function awaitedRootKey(rootKey: RootKey): string | null {
   const missing = rootKey.missing();
   if (missing.length === 0) return null;

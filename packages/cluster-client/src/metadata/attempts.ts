@@ -16,7 +16,7 @@ export class Attempts {
   isRerouted = false;
   /** True while a node may be processing the request. */
   isInFlight = false;
-  /** Each node's last refusal reason, such as stale metadata. Reported instead of "no quorum". */
+  /** By node, an UNAVAILABLE error that gives a reason. One is thrown if all attempts fail. */
   readonly reasons = new Map<string, StoreError>();
   /** The node of each attempt that has timed out. */
   readonly #timedOut: string[] = [];
@@ -45,7 +45,7 @@ export class Attempts {
     this.#lastError = error;
   }
 
-  /** The error for a caller that has aborted. */
+  /** The error after an abort: OUTCOME_UNKNOWN for a write that may commit, otherwise CANCELLED. */
   abandonedError(isCommand: boolean): StoreError {
     const isUncertain = isCommand && (this.isUncertain || this.isInFlight);
     return new StoreError(isUncertain ? 'OUTCOME_UNKNOWN' : 'CANCELLED');

@@ -13,7 +13,7 @@ const WIDE_SEARCH_INTERVAL_MS = 5_000;
 export class GroupOutages {
   readonly #outages = new Map<string, { metMs: number; searchedMs: number }>();
 
-  /** Records a request that found no leader. Opens the breaker if it searched long enough. */
+  /** Records a failed search for a leader. If it took long enough, later requests fail fast. */
   noteFailure(group: string, startMs: number, nowMs: number): void {
     if (group !== 'root' && nowMs - startMs >= OUTAGE_AFTER_MS)
       this.#outages.set(group, { metMs: nowMs, searchedMs: nowMs });
@@ -23,7 +23,7 @@ export class GroupOutages {
     this.#outages.delete(group);
   }
 
-  /** With no known host responding: retry later, ask all nodes for the leader, or fail fast. */
+  /** Decides what a request does when none of the Raft group's known replicas responds. */
   nextStep(group: string, nowMs: number): 'wait' | 'ask-all' | 'fail' {
     const outage = this.#outages.get(group);
     if (outage === undefined || nowMs - outage.metMs > OUTAGE_TTL_MS) return 'wait';

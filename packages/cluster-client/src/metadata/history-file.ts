@@ -16,7 +16,7 @@ interface HistoryFileOptions {
   readonly files: FileSystem;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Write only while this file exists in the same directory, which shows that it is mounted. */
+  /** A file that proves the directory's disk is mounted. Nothing is written while it is missing. */
   readonly requiredName?: string | undefined;
 }
 
@@ -38,7 +38,7 @@ export class HistoryFile {
     this.#options = options;
   }
 
-  /** Reads the saved log position; empty if the file is missing, corrupt or another cluster's. */
+  /** Reads the saved Raft log position; `NO_HISTORY` if missing, corrupt or another cluster's. */
   read(): History {
     try {
       return this.#parse(this.#options.files.readFileSync(this.#path).toString());
@@ -48,16 +48,15 @@ export class HistoryFile {
     }
   }
 
-  /** Reads the saved log position without blocking. Rejects when the file is unreadable. */
+  /** Reads the Raft log position stored in this file. Rejects if it exists but is unreadable. */
   async load(): Promise<History> {
     const content = await this.#options.files.readFile(this.#path).catch(nullIfMissing);
     return (this.durable = this.#parse(content?.toString() ?? ''));
   }
 
   /**
-   * Saves the Raft log position in the background, at most every 10 s, but at once for a new term
-   * or new index group commits. The caller can name a `markIndex` to be saved as soon as it is
-   * reached.
+   * Saves the Raft log position in the background, at most every 10 s. Saves at once if the term or
+   * `history.committed` has changed, or if the position has just reached `markIndex`.
    */
   update(history: History, markIndex = 0): void {
     const isDue =

@@ -19,8 +19,8 @@ export interface LeaderContact {
 export class LeaderReachability {
   readonly #responses = new Map<string, LeaderReport>();
   /**
-   * For each node, when we sent the query to which it last responded. For a node that never
-   * responded: when we sent the query whose response first named it as a leader.
+   * The time from which each node's silence is measured: when we sent the last query that it
+   * answered or, if it never answered, the query from which we learned that it is a leader.
    */
   readonly #lastContactMs = new Map<string, number>();
 

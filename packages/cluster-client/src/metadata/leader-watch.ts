@@ -51,7 +51,7 @@ export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): L
   };
   const poll = (): void => {
     cancelTimer();
-    // Reset the leaders' unresponsive times, because we did not query them while idle.
+    // Forget how long each leader has been silent: while idle, we were not polling them.
     if (isIdle) reachability.keepOnly([]);
     isIdle = false;
     const queriedMs = clock.monotonicMs();
@@ -84,7 +84,7 @@ export function watchLeaders({ metadata, clock, logger }: LeaderWatchOptions): L
       if (isIdle || !reportedBusy) poll();
     },
     close() {
-      // A request that ends after `close` must not restart the polling.
+      // With these values, a late call of `noteRequests` does not restart the polling.
       [isIdle, reportedBusy] = [false, true];
       cancelTimer();
     },

@@ -15,7 +15,7 @@ export type LocalShards = Pick<StorageClient, 'openShard' | 'readShard'>;
 /** Why a metadata node has stopped serving. */
 export interface Staleness {
   readonly reason: string;
-  /** The state reported by a peer whose log is ahead of ours; null if it is of another cluster. */
+  /** Handshake of the peer whose log is ahead of ours; null if that peer is in another cluster. */
   readonly newer: Handshake | null;
 }
 
@@ -26,7 +26,7 @@ export interface Staleness {
 export class LocalNodes {
   readonly metadata = new Map<string, SessionHandler>();
   readonly storage = new Map<string, (caller: Role) => LocalShards>();
-  /** Disks that a stopped storage node is still closing, by path. Their index may be locked. */
+  /** Disks that a stopped storage node is still closing, by path. Reopening one must wait. */
   readonly closingDisks = new Map<string, Promise<void>>();
   readonly unresponsivePeers = new UnresponsivePeers();
   readonly seen = new SeenHistory();

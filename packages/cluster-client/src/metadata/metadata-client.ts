@@ -16,8 +16,8 @@ import type {
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
-   * Timeout of the whole call, with retries and leader changes. Default: 10 s, and up to 40 s while
-   * an overloaded group responds to other calls.
+   * Timeout of the whole call, with retries and leader changes. Default: 10 s, extended up to 40 s
+   * while the Raft group still answers other calls, and so is only slow rather than down.
    */
   readonly timeoutMs?: number | undefined;
   /** Fair-queuing id of the caller, usually its account. Listings are served round-robin by it. */
@@ -51,8 +51,9 @@ export interface MetadataClient {
   ): Promise<RootQueries[Name]['result']>;
 
   /**
-   * Proposes a command to an index group. A command for one key or blob is rerouted after a split.
-   * Any other fails with WRONG_GROUP unless `group` is from an up-to-date `indexGroupsOf`.
+   * Proposes a command to an index group. If the group has split, a command for a single key or
+   * blob is rerouted. Other commands then fail with WRONG_GROUP, and the caller must get the
+   * current group names from `indexGroupsOf`.
    */
   index<Name extends IndexCommandName>(
     group: string,

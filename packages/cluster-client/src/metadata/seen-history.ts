@@ -4,14 +4,15 @@ import type { History } from '@azimuth/records';
 export const NO_HISTORY: History = { epochs: [], index: 0 };
 
 /**
- * The newest position in the cluster's history that this process has seen. Sessions present it to
- * the metadata nodes, which refuse if they lack it. So we never follow a rolled-back replica.
+ * The newest metadata log position that this process has seen. It is sent to the metadata nodes,
+ * and one whose log lacks it refuses to serve us. So we never read from a rolled-back replica.
  */
 export class SeenHistory {
   current = NO_HISTORY;
   /**
-   * Index of the last `MarkHistory` entry, a no-op added to the root log after object writes. It is
-   * saved to disk promptly, so that a metadata rollback that loses those writes is detected.
+   * Index of the last `MarkHistory` entry, a no-op added to the root Raft log after object writes.
+   * When it changes, the server saves its log position to disk at once. A log that later ends
+   * before that position was rolled back, and may have lost those writes.
    */
   markIndex = 0;
 
@@ -37,7 +38,7 @@ export class SeenHistory {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Adopts a Raft log position if it is ahead of `current`, or from a later disaster recovery. */
+  /** Sets `current` to `history` if that is newer: by disaster recovery count, then log index. */
   advance(history: History | undefined): void {
     if (history === undefined) return;
     const before = this.current;

@@ -48,7 +48,7 @@ const STATUS_TIMEOUT_MS = 2_000;
 const BACKOFF = { baseMs: 25, maxMs: 250 };
 /** The backoff doubles only every this many retry rounds, to stay short during an election. */
 const ROUNDS_PER_DOUBLING = 4;
-/** Retry rounds on a Raft group's hosts before trying all nodes. Together they span an election. */
+/** Retry rounds (enough for an election) on a Raft group's hosts before trying all nodes. */
 const ROUNDS_AMONG_HOSTS = 16;
 /** How often a command rejected with COMMAND_EXPIRED is resent with a fresh timestamp. */
 const REISSUES_MAX = 3;
@@ -61,7 +61,6 @@ const NODE_FAILURES = [
   'PERMISSION_DENIED',
 ] as const;
 
-/** Transient error codes, after which the same request is retried. */
 const TRANSIENT_ERRORS: ReadonlySet<string> = new Set([
   'OUTCOME_UNKNOWN',
   'UNAVAILABLE',
@@ -119,7 +118,7 @@ interface Request {
   readonly poll?: { readonly body: Buffer; readonly waitMs: number };
   /** Extra time that the server may need to respond. Added to each attempt's timeout. */
   readonly waitMs: number;
-  /** Encodes the command again with the given time; null when the request is not a command. */
+  /** Re-encodes a command rejected for clock skew with a new time. Null for other requests. */
   readonly reissue: ((group: string, nowMs: number) => Buffer) | null;
 }
 
@@ -231,7 +230,7 @@ export class SessionMetadataClient implements MetadataClient {
     { index, term }: FailedEntry,
     options?: CallOptions,
   ): Promise<void> {
-    // Allow extra time: the leader first queries its peers, and one of them may be down.
+    // Use a longer timeout: the leader first asks its peers if they halted, and one may be down.
     await this.#query(group, { kind: 'skip', group, index, term }, options, STATUS_TIMEOUT_MS);
   }
 
@@ -276,10 +275,10 @@ export class SessionMetadataClient implements MetadataClient {
   }
 
   /**
-   * Asks nodes who leads each Raft group, and calls `listener` per response. Unless `only` lists
-   * the nodes, it asks the voters of `root`, and the leader of each group hosted elsewhere (all its
-   * hosts if the leader is unknown or unresponsive). Returns the ids of the nodes asked, which omit
-   * a joining leader whose address is not known yet.
+   * Asks metadata nodes who leads each Raft group, and calls `listener` per response. Returns the
+   * ids of the nodes asked. Nodes with an unknown address are skipped. Unless `only` is set, asks:
+   * - the voters of the `root` group;
+   * - for each group on other nodes, its leader, or all its hosts if no known leader responds.
    */
   queryLeaders(
     listener: LeadersListener,
@@ -425,7 +424,7 @@ export class SessionMetadataClient implements MetadataClient {
     }
   }
 
-  /** Returns a request's deadline. The default extends while the Raft group is slow but alive. */
+  /** Returns a request's deadline. Without `timeoutMs`, it extends while the group progresses. */
   #deadlineMs(
     request: Request,
     attempts: Attempts,
@@ -441,7 +440,7 @@ export class SessionMetadataClient implements MetadataClient {
     return getOrAdd(this.#progress, group, () => new QueueProgress());
   }
 
-  /** Decides what to do after a refusal. @throws StoreError when the refusal is final */
+  /** Decides how to retry after a node's error response. @throws StoreError if not retryable */
   #handleRefusal(
     request: Request,
     nodeId: string,
@@ -471,7 +470,7 @@ export class SessionMetadataClient implements MetadataClient {
       return 'hop';
     }
     if (code === 'COMMAND_EXPIRED') return this.#reissue(request, error, attempts);
-    // DISK_FULL is final only if no earlier attempt may have been applied.
+    // DISK_FULL tells the caller that nothing changed, so retry if an earlier attempt may have.
     const isOver = code === 'DISK_FULL' ? !attempts.isUncertain : !TRANSIENT_ERRORS.has(code);
     if (isOver) throw error;
     this.#leaders.forget(request.group, nodeId);
@@ -487,7 +486,7 @@ export class SessionMetadataClient implements MetadataClient {
     return this.#sessions.learn({ nodeId, host, port });
   }
 
-  /** Retries a command rejected for clock skew, stamped with the time given in `error` (F3). */
+  /** After a rejection for clock skew, retries the command with the server's time from `error`. */
   #reissue(request: Request, error: StoreError, attempts: Attempts): Verdict {
     const { nowMs } = error.detail;
     if (request.reissue === null || typeof nowMs !== 'number' || attempts.reissues >= REISSUES_MAX)
@@ -535,7 +534,7 @@ function reportLogIndex(
   const { logIndex } = response;
   if (logIndex === undefined || options?.onLogIndex === undefined) return;
   if (!response.ok && response.code === 'WRONG_GROUP') return;
-  // A retried command may have been applied by an earlier attempt, at an unknown log index.
+  // True if this may be the cached result of an earlier attempt, whose log index is unknown.
   const isKept = request.reissue !== null && attempts.isUncertain;
   options.onLogIndex(isKept || attempts.isRerouted ? null : logIndex);
 }

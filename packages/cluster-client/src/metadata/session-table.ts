@@ -54,7 +54,7 @@ export class SessionTable {
     return hosts.length > 0 ? hosts : all;
   }
 
-  /** The index groups that are assigned to specific nodes. Empty while every node hosts all. */
+  /** The index groups assigned to specific nodes. Empty while every node hosts every group. */
   get spreadGroups(): string[] {
     return [...new Set(this.#recorded.flatMap(({ groups = [] }) => groups))];
   }
@@ -71,8 +71,8 @@ export class SessionTable {
   }
 
   /**
-   * Updates the sessions to match `nodes`. Skips joining nodes, which may not respond yet, except
-   * those that are assigned specific index groups.
+   * Opens and closes sessions to match `nodes`. A joining node may not respond yet, so it gets a
+   * session only once its entry lists the index groups that it hosts.
    */
   follow(nodes: readonly MetadataNodeEntry[] | undefined): void {
     const present = (nodes ?? []).filter(
@@ -92,7 +92,7 @@ export class SessionTable {
     }
   }
 
-  /** Learns the address of a node. Returns false when this table cannot open a session to it. */
+  /** Opens a session to a node if its address is new. Returns whether the node has a session. */
   learn({ nodeId, host, port }: NodeAddress): boolean {
     const known = this.#entries.get(nodeId);
     const isSame = known?.address?.host === host && known.address.port === port;

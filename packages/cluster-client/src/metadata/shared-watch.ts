@@ -3,7 +3,7 @@ import type { SessionRequest, WatchResult } from '@azimuth/records';
 
 export type WatchRequest = Omit<Extract<SessionRequest, { kind: 'watch' }>, 'kind'>;
 
-/** Sends a watch to the root leader. */
+/** Long-polls the root Raft group's leader for cluster metadata changes. */
 export type SendWatch = (request: WatchRequest) => Promise<WatchResult>;
 
 interface OpenPoll {
@@ -20,11 +20,11 @@ interface OpenPoll {
 export class SharedWatch {
   #open: OpenPoll | null = null;
 
-  /** Sends the gateway's long poll. Other services in this process can reuse the response. */
+  /** Sends the gateway's long poll for metadata changes. Callers of `follow` share the response. */
   async lead(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = { request, sentMs: clock.monotonicMs(), response: send(request) };
-    // A gateway polls with `waitMs` 0 when its view is stale. It may then be partitioned from the
-    // leader, so other roles must not wait on that poll.
+    // Share only long polls that include IAM identities. `waitMs` 0 means that the gateway's cache
+    // is stale: it may be cut off from the leader, so others must not wait on its poll.
     if (request.waitMs > 0 && request.withIdentities) this.#open = poll;
     try {
       return await poll.response;
@@ -33,7 +33,7 @@ export class SharedWatch {
     }
   }
 
-  /** Shares the gateway's open long poll for the same map version, or else sends its own. */
+  /** Waits for a cluster map change, reusing this process's open long poll if it matches. */
   async follow(request: WatchRequest, send: SendWatch, clock: Clock): Promise<WatchResult> {
     const poll = this.#open;
     if (poll?.request.since !== request.since || poll.request.waitMs > request.waitMs)
@@ -41,8 +41,8 @@ export class SharedWatch {
     const lateMs = clock.monotonicMs() - poll.sentMs;
     const response = await poll.response.catch(() => null);
     if (response === null) return send({ ...request, waitMs: 0 });
-    // The caller adds `waitedMs` to its own send time to date the result. The shared poll was sent
-    // `lateMs` earlier, so deduct that. A negative value means that the result predates this call.
+    // The caller takes the result to be current as of its own send time plus `waitedMs`. The shared
+    // poll was sent `lateMs` before this call, so deduct that, or the result would seem too fresh.
     const result = { ...response, waitedMs: (response.waitedMs ?? 0) - lateMs };
     if (request.withIdentities || result.kind === 'unchanged') return result;
     const map = { ...result.map, identities: [], removedIdentities: [] };

@@ -25,7 +25,7 @@ export class BodyReceiver implements ResponseReceiver {
   readonly #isUnchecked: boolean;
   #shard: Uint8Array;
   #checksums: PageChecksums | null = null;
-  /** The response bytes that are not shard data: the checksum table, or a non-shard body. */
+  /** Buffers all but shard data: a shard's checksum table, a listing or an error document. */
   #rest = NO_BYTES;
   #received = 0;
   #error: StoreError | null = null;

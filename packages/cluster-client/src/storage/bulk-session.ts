@@ -32,7 +32,7 @@ export type SessionIssuer = (node: StorageNodeEntry) => Promise<BulkSessionKey>;
 const ISSUE_TIMEOUT_MS = 3_000;
 /** The key that signs shard requests is renewed this long before it expires. */
 const RENEW_BEFORE_MS = 60_000;
-/** The key that signs shard requests is no longer used this long before it expires. */
+/** The key that signs shard requests is used only while it has this much lifetime left. */
 const USABLE_BEFORE_MS = 10_000;
 /** Lifetime of a signed request. It is short, so that a recorded request soon becomes worthless. */
 const REQUEST_VALID_MS = 60_000;
@@ -114,7 +114,7 @@ export interface SignedRequest {
   readonly contentLength: number;
 }
 
-/** The HMAC of a request, as sender and node compute it; see `storage-client.ts`. */
+/** Computes a shard request's HMAC. `generation` names the secret from which `key` derives. */
 export function requestMac(
   key: Uint8Array,
   { method, target, contentLength }: SignedRequest,

@@ -43,9 +43,7 @@ export class ConnectionPool {
     this.#usedMs = options.clock.monotonicMs();
   }
 
-  /**
-   * The time when the pool was last asked for a connection; Infinity while a connection is open.
-   */
+  /** When a connection was last requested; Infinity while any is open, even an idle one. */
   unusedSinceMs(): number {
     return this.#open.size > 0 ? Number.POSITIVE_INFINITY : this.#usedMs;
   }

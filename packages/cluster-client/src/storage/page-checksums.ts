@@ -44,7 +44,7 @@ export class PageChecksums {
     return this.#table.subarray(0, this.#tableEnd);
   }
 
-  /** The checksum of all page checksums. It verifies a shard that is shorter than announced. */
+  /** A CRC over all page CRCs so far, to verify a shard whose upload the sender ends early. */
   tableChecksum(): number {
     return pageChecksum(this.table());
   }

@@ -42,7 +42,7 @@ export class PageCursor<Item, Position> {
     }
   }
 
-  /** Takes the next items of the loaded page for which `isWanted` is true. */
+  /** Consumes items of the loaded page, stopping before the first that fails `isWanted`. */
   take(isWanted: (item: Item) => boolean): Item[] {
     const taken: Item[] = [];
     while (this.head !== null && isWanted(this.head)) {

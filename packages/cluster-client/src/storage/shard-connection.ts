@@ -36,7 +36,7 @@ export interface ResponseReceiver {
   onFailure(error: StoreError): void;
 }
 
-/** Opens a socket. With TLS, `isInPlace` is false: bytes arrive as events, not in our buffer. */
+/** Opens a socket. `isInPlace`: it reads directly into `reader`'s buffer, which TLS cannot do. */
 export type SocketFactory = (reader: InPlaceReader) => {
   readonly socket: Socket;
   readonly isInPlace: boolean;

@@ -11,7 +11,7 @@ export interface ShardWriterOptions {
   readonly pool: ConnectionPool;
   /**
    * Builds the signed request head. Called only when the first block is ready, as a signature could
-   * expire while the upload waits for memory. Asynchronous only while a session key is fetched.
+   * expire while the upload waits for memory. Returns a promise if it must fetch the signing key.
    */
   readonly signHead: () => string | Promise<string>;
   /** Asks the node, on another connection, to end this PUT early and keep the bytes so far. */
@@ -61,7 +61,7 @@ export class HttpShardWriter implements ShardWriter {
 
   async write(...blocks: Uint8Array[]): Promise<void> {
     this.#throwFailure();
-    // Make the open abortable: fetching a session key from an unresponsive node may hang.
+    // Opening the connection may hang on an unresponsive node, so let an abort reject this wait.
     this.#opening ??= new Promise((resolve, reject) => {
       this.#rejectWrite = reject;
       this.#open().then(resolve, reject);

@@ -52,11 +52,11 @@ export interface ShardAttributes {
 }
 
 /**
- * A request to truncate a shard PUT in flight. The node stores the bytes received so far as the
- * shard of a shorter blob, and closes the PUT's connection.
+ * A request to end a shard PUT early, to salvage a write that has lost too many disks. The node
+ * stores the bytes so far as the shard of a shorter blob, and closes the PUT's connection.
  */
 export interface ShardCut {
-  /** The new size of a blob whose upload ends early: the data in the stripes sent so far. */
+  /** The size to which the blob is truncated: the data bytes in the stripes sent so far. */
   readonly blobSizeBytes: number;
   /** CRC-32 over the list of per-page checksums of the bytes that were sent. */
   readonly tableChecksum: number;
@@ -72,8 +72,8 @@ export interface ShardWriter {
   /** Resolves when the storage node has confirmed that the complete shard is durable. */
   finish(): Promise<void>;
   /**
-   * Ends the shard after the blocks that were written, which must be those of the first
-   * `blobSizeBytes` of the blob. Resolves when the node has stored the shard of this shorter blob.
+   * Finishes early, truncating the blob to `blobSizeBytes`. The blocks written so far must be
+   * exactly this shard of the truncated blob. Resolves when the node has stored the shard.
    */
   cut(blobSizeBytes: number): Promise<void>;
   /** Aborts the write. The node discards the bytes that it has received. Never throws. */

@@ -1,8 +1,8 @@
 type Listener = (nodeId: string, isUnresponsive: boolean) => void;
 
 /**
- * The remote metadata nodes that have just missed their Raft heartbeats. The metadata node of this
- * process notices that long before a request times out, and tells the other roles here.
+ * The remote metadata nodes that have just missed their Raft heartbeats. The local metadata node
+ * fills this set, so that other services in its process learn of a failure before calls time out.
  */
 export class UnresponsivePeers {
   readonly #nodeIds = new Set<string>();

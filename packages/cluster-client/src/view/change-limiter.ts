@@ -13,7 +13,7 @@ import type { BucketRecord } from '@azimuth/records';
 import type { ClusterView } from './cluster-view';
 
 const LIMITS = { bytesPerSecond: 2 * 1024 * 1024 };
-/** Bytes of each metadata update that the rate limit ignores. Most bucket records are smaller. */
+/** Only a record update's bytes above this are rate-limited. Most bucket records are smaller. */
 const FREE_BYTES = 16 * 1024;
 /** Completing or aborting an upload counts as this many bytes of metadata writes per part. */
 const BYTES_PER_PART = 512;
@@ -52,8 +52,8 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a command that rewrites a bucket's record, within the rate limit. Its cost is the record's
-   * size when it leaves the queue, because the record may grow while it waits.
+   * Runs a command that rewrites a bucket's record, waiting for the rate limit if necessary. It is
+   * charged by the record's size, measured after the wait because the record may grow meanwhile.
    *
    * @param addedBytes by how much the command can make the record grow
    * @throws StoreError OVERLOADED
@@ -67,10 +67,10 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a compare-and-set on a root group document within the rate limit. An account runs one at a
-   * time, because retries after conflicts would load the root group, which all accounts share.
+   * Runs `command`, a compare-and-set on a cluster-wide document, within `owner`'s rate limit. An
+   * account runs one at a time, as retries after conflicts would load the shared root Raft group.
    *
-   * @param documentOf returns the current document
+   * @param documentOf returns the current document, whose size is charged to the rate limit
    * @throws StoreError OVERLOADED
    */
   changeDocument<Result>(
@@ -83,7 +83,7 @@ export class ChangeLimiter {
     return this.#run(owner, CHANGES_OF_ACCOUNT_MAX, command, costBytes);
   }
 
-  /** Waits for the rate limit to complete or abort an upload. @throws StoreError OVERLOADED */
+  /** Rate-limits completing or aborting an upload, by its parts. @throws StoreError OVERLOADED */
   takeParts(bucket: BucketRecord, partsCount: number): Promise<void> {
     return this.#take(bucket.owner, partsCount * BYTES_PER_PART, UPLOAD_END_WAIT_MS_MAX);
   }

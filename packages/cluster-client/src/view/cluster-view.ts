@@ -16,8 +16,8 @@ export interface ClusterView {
   /** All cached buckets. The iterator is live, so copy it before an `await`. */
   buckets(): Iterable<BucketRecord>;
   /**
-   * The names of the buckets that were made, changed or deleted after a version of the map. Null
-   * when that is not known: any bucket may have changed then.
+   * The names of the buckets created, changed or deleted after cluster map version `sinceVersion`.
+   * Null when that is not known: any bucket may have changed then.
    */
   changedBuckets(sinceVersion: number): Iterable<string> | null;
   /** The cached cluster-wide JSON records, by name. After any change, this returns a new Map. */
@@ -38,7 +38,7 @@ export interface ClusterView {
 
 /** Accounts, users, keys and policies at one revision; never changed in place. */
 export interface IdentitySnapshot {
-  /** The revision that CommitIdentities must expect; 0 before the first change. */
+  /** Version of all identity records, for compare-and-swap updates; 0 before the first change. */
   readonly revision: number;
   get<Kind extends IdentityKind>(kind: Kind, name: string): IdentityRecords[Kind] | null;
   /** Records whose name begins with `namePrefix`, ascending by name. */
@@ -55,13 +55,13 @@ export function requireRecentView(
   if (view.ageMs() > ageMaxMs) throw noQuorum();
 }
 
-/** Returns the not-ready reason of a node whose cluster view is stale; null when it is recent. */
+/** For readiness checks: says what the node waits for if its cluster map is stale, else null. */
 export function awaitedView(view: Pick<ClusterView, 'ageMs'>): string | null {
   return view.ageMs() <= WATCH_AGE_MAX_MS ? null : 'the cluster map, which the leader of root has';
 }
 
 /**
- * A gateway counts as partitioned, and requests should go elsewhere, when its view is older than
- * this, or a Raft leader has been unresponsive for longer. An election takes less time.
+ * A gateway counts as partitioned, and requests should go elsewhere, after this long without a
+ * cluster map refresh or a response from some Raft leader. It is longer than an election takes.
  */
 export const CUT_OFF_AGE_MS = 3_000;

@@ -5,7 +5,7 @@ import type { MetadataClient } from '../metadata/metadata-client';
 import type { ClusterView } from './cluster-view';
 
 const ATTEMPTS_MAX = 20;
-/** Size limit of a JSON record that a tenant writes. The system's own updates may add a third. */
+/** Size limit of a JSON record that a tenant writes. Internal updates may grow it to 256 KiB. */
 const ACCOUNT_DOCUMENT_BYTES_MAX = 192 * 1024;
 
 export interface DocumentAccess {
@@ -34,7 +34,8 @@ export class RootDocuments<Value> {
   }
 
   /**
-   * Updates a document by compare-and-swap; null removes it. Repeats `change` after a conflict.
+   * Updates the JSON value stored as `name` by compare-and-swap, calling `change` again after a
+   * conflict. If `change` returns null, the value is deleted.
    *
    * @param payerOf returns the account whose quota is charged. Pass it for any update that tenants
    *   can repeat at will: an uncharged update uses up space reserved for the system.
@@ -73,7 +74,7 @@ export class RootDocuments<Value> {
   }
 }
 
-/** The documents of one kind in the root group, such as the keys of the keyring. */
+/** A collection of named JSON values in the root Raft group, read through a local cache. */
 export class Documents<Value> extends RootDocuments<Value> {
   readonly #view: DocumentAccess['view'];
   /** The JSON texts from which `#values` was parsed, to detect when that cache is stale. */
@@ -93,7 +94,7 @@ export class Documents<Value> extends RootDocuments<Value> {
     const own = [...texts]
       .filter(([name]) => name.startsWith(prefix))
       .sort(([a], [b]) => (a < b ? -1 : 1));
-    // Reuse unchanged values: parsing all documents after each change would stall requests.
+    // Parse only the JSON texts that changed: parsing them all each time would stall requests.
     this.#values = new Map(
       own.map(([fullName, text]) => {
         const name = fullName.slice(prefix.length);

@@ -16,7 +16,7 @@ type Tables = Readonly<Record<IdentityKind, Table>>;
 export class IdentityTable implements IdentitySnapshot {
   readonly revision: number;
   readonly #tables: Tables;
-  /** The names of each kind, ascending. Sorted at the first request. */
+  /** Cache of the sorted names of each identity kind (user, role, …), filled on first use. */
   readonly #sortedNames = new Map<IdentityKind, readonly string[]>();
 
   private constructor(revision: number, tables: Tables) {

@@ -18,7 +18,7 @@ export function indexGroupsOf(map: Pick<ClusterMap, 'settings'>): string[] {
   return indexGroupNames(map.settings.indexGroups).map((group) => withLastSplit(group, map));
 }
 
-/** Returns the name of the index group that holds a key, in the format of {@link indexGroupsOf}. */
+/** Names the index group that holds a key, tagged with its last split, if any: `index-0@3`. */
 export function listingGroupOf(
   address: Parameters<typeof indexGroupOfKey>[0],
   map: Pick<ClusterMap, 'settings'>,

@@ -9,8 +9,9 @@ export class SettingsPrecedence {
   readonly #firstReported = new Map<string, string>();
 
   /**
-   * True while the cluster still reports the address that it first reported for this node, so the
-   * configured address wins. With `isReplayed` (possibly stale), this report counts as the first.
+   * True if the configured address overrides this one, which the cluster reports. It does until the
+   * reported address changes, since the first report may date from before the node moved.
+   * @param isReplayed true if the report may predate our startup, so it never counts as a change
    */
   isOlderThanSettings({ nodeId, host, port }: NodeAddress, isReplayed = false): boolean {
     const address = `${host}:${port}`;

@@ -24,7 +24,10 @@ import { SuspectDisks } from '../storage/suspect-disks';
 import type { ClusterView, IdentitySnapshot } from './cluster-view';
 import { IdentityTable } from './identity-table';
 
-/** Longest wait of one long poll for cluster map changes. Must stay below `CUT_OFF_AGE_MS`. */
+/**
+ * Longest wait of one long poll for cluster map changes. Must stay below `CUT_OFF_AGE_MS`, or a
+ * quiet poll would make this process think that it has lost contact with the metadata leader.
+ */
 const WATCH_WAIT_MS = 2_000;
 const WATCH_TIMEOUT_MS = 5_000;
 const BACKOFF = { baseMs: 50, maxMs: 500 };
@@ -143,14 +146,14 @@ export class WatchedClusterView implements ClosableClusterView {
     for (const finish of [...this.#waiting]) finish();
   }
 
-  /** Watches until `close`. Never rejects. */
+  /** Long-polls for cluster map changes until `close`. Never rejects. */
   async run(): Promise<void> {
     const { metadata, clock, random, logger, withIdentities = false } = this.#options;
     let failures = 0;
     while (!this.#isClosed) {
       const queriedMs = clock.monotonicMs();
       try {
-        // Do not long-poll with a stale view: only a response can confirm that it is still current.
+        // If our cluster map was not confirmed recently, ask for an immediate response.
         const waitMs = this.ageMs() < WATCH_WAIT_MS / 4 ? WATCH_WAIT_MS : 0;
         const since = this.#map?.version ?? 0;
         const request = { since, waitMs, withIdentities };
@@ -186,7 +189,7 @@ export class WatchedClusterView implements ClosableClusterView {
       this.#map = changedMap(this.map(), result.map, result.version);
       this.#documents = changeDocuments(this.#documents, result.map);
       this.#changeBuckets(result.map, result.version);
-      // Per-bucket caches may depend on cluster settings, so report all buckets as changed.
+      // Cluster settings can affect any bucket, so reset the change log to invalidate all caches.
       if (result.map.settings !== undefined) this.#changes.restart(result.version);
       this.#identities = this.#identities.changed(result.map);
     }
@@ -202,8 +205,9 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 
   /**
-   * Stops avoiding the disks of restarted nodes. Once a node is back, the temporary placement
-   * groups created for its outage are closed, so writes that avoided it would have to wait.
+   * Lets writes use the disks of restarted nodes again, despite earlier failures. The temporary
+   * placement groups that bypass a down node are closed when it returns, so a write that still
+   * avoided its disks could find no group to write to.
    */
   #clearSuspicions(nodes: readonly StorageNodeEntry[], before: ClusterMap | null): void {
     for (const { nodeId, incarnation } of nodes) {
@@ -215,7 +219,6 @@ export class WatchedClusterView implements ClosableClusterView {
   }
 }
 
-/** Returns `map` with `delta` applied. */
 function changedMap(
   map: Pick<ClusterMap, 'settings'> & Partial<ClusterMap>,
   delta: Omit<ClusterMapDocument, 'settings'> & Partial<ClusterMapDelta>,

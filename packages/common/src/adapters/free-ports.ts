@@ -5,10 +5,7 @@ import type { Random } from '../random';
 import { StoreError } from '../store-error';
 import { listenOn } from './system-network';
 
-/**
- * The lowest port to try. The search stays below Linux's ephemeral range, which outgoing
- * connections use. It is not a round number, because people choose those for their own servers.
- */
+/** The lowest port to try. It is not a round number, because other servers tend to use those. */
 const PORT_MIN = 10_037;
 const BLOCK_PORTS = 100;
 const BLOCKS = 220;

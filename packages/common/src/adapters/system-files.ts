@@ -184,7 +184,7 @@ function allocate(descriptor: number, sizeBytes: number): void {
   let at = fs.fstatSync(descriptor).size;
   if (at > sizeBytes) fs.ftruncateSync(descriptor, sizeBytes);
   if (at >= sizeBytes) return;
-  // One random chunk is enough to defeat compression, since file systems compress each block alone.
+  // Repeating one random chunk still defeats compression: file systems compress each block alone.
   const chunk = randomBytes(ALLOCATION_CHUNK_BYTES);
   while (at < sizeBytes) {
     at += fs.writeSync(descriptor, chunk, 0, Math.min(chunk.length, sizeBytes - at), at);

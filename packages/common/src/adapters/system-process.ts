@@ -50,9 +50,9 @@ function hasSpareDescriptors(): boolean {
 }
 
 /**
- * Adds the metrics that every process has: CPU, memory, garbage collection, and the delay of its
- * event loop as `nodejs_eventloop_lag_*`. The event loop values are the times between two samples,
- * so subtract {@link EVENT_LOOP_SAMPLE_MS} to get the delay.
+ * Adds the metrics that every process has: CPU, memory, garbage collection and event loop lag. The
+ * `nodejs_eventloop_lag_*` values include the sampling timer's own interval, so subtract {@link
+ * EVENT_LOOP_SAMPLE_MS} to get the true lag.
  */
 function collectProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({

@@ -74,8 +74,8 @@ export interface OpenFile {
 
 /**
  * `read` and `write` need an existing file, `create` fails if there is one, and `write-or-create`
- * takes both. `create-uncached` is `create` for data that will not be read soon: where the system
- * supports it, writes that are aligned to {@link DIRECT_ALIGNMENT_BYTES} bypass the page cache.
+ * creates it if missing. `create-uncached` is `create` for data that will not be read soon: where
+ * supported, writes that are aligned to {@link DIRECT_ALIGNMENT_BYTES} bypass the page cache.
  */
 export type OpenMode = 'read' | 'write' | 'write-or-create' | 'create' | 'create-uncached';
 

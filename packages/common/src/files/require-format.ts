@@ -16,7 +16,7 @@ export function requireFormat(what: string, found: unknown, expected: number): v
   });
 }
 
-/** Returns the error for data from a newer release. `how` names the evidence, such as a format. */
+/** Returns the error "`what` is from a newer release of Azimuth: it has `how`". */
 export function newerRelease(what: string, how: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', {
     reason: `${what} is from a newer release of Azimuth: it has ${how}`,

@@ -20,7 +20,7 @@ export class ReserveFile {
     }
   }
 
-  /** Adds up to `limitBytes` until the file has `sizeBytes`. Returns the size that it has then. */
+  /** Grows the file towards `sizeBytes`, by at most `limitBytes`. Returns its new size. */
   fill(sizeBytes: number, limitBytes = Infinity): number {
     return this.#resize(Math.min(sizeBytes, this.heldBytes + limitBytes));
   }

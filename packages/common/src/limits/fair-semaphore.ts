@@ -10,7 +10,7 @@ export interface FairSemaphoreOptions {
   /** Names the limit in the errors of `acquireOrThrow` and `requireAny`. */
   readonly name?: string;
   readonly permits: number;
-  /** The fraction of the permits not held by others that one account may hold. Default: 1/2. */
+  /** An account may hold this fraction of the permits that others leave free. Default: 1/2. */
   readonly share?: number | ((account: string) => number);
   /**
    * Maximum queued callers per client, such as an access key. All clients of one account together
@@ -49,10 +49,10 @@ interface Waiter {
 /** The waiting callers of one account or member (such as an access key), with its subqueues. */
 class Queue {
   readonly waiters = new Set<Waiter>();
-  /** The non-empty subqueues by member, least recently served first. */
+  /** The non-empty subqueues, such as one per access key, least recently served first. */
   readonly members = new Map<string, Queue>();
   size = 0;
-  /** When a waiter with a timeout was last served (monotonic). Others' timeouts restart from it. */
+  /** When a waiter with a timeout last got permits (monotonic). Such progress resets timeouts. */
   advancedMs = -Infinity;
 
   /** Adds a waiter to the subqueue at the given path, or to this queue if the path is empty. */
@@ -113,7 +113,7 @@ export class FairSemaphore {
    * Waits for permits, and resolves with a function that releases them. A caller that wants more
    * permits than exist runs alone.
    *
-   * @param holder whose fair share is charged, such as an account. The default may use all permits.
+   * @param holder who is charged, such as an account. All but `SYSTEM` are limited to a fair share.
    * @throws StoreError OVERLOADED when `holder` has too many waiting calls, or after `timeout`;
    *   CANCELLED when `signal` aborts first
    */
@@ -262,7 +262,7 @@ export class FairSemaphore {
     return this.#held.of(holder) + wanted <= this.#shareOf(holder);
   }
 
-  /** The most permits that `holder` may hold. No limit applies while it holds none (F2). */
+  /** The most permits that an account or access key may hold. Unlimited while it holds none. */
   #shareOf(holder: string): number {
     return this.#held.of(holder) === 0 ? Infinity : this.#held.limitOf(holder);
   }

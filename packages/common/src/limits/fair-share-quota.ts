@@ -39,7 +39,7 @@ export class FairShareQuota {
     return this.#held.total;
   }
 
-  /** True if the account's usage may grow by `growth`. Always true if `growth` is 0 or less. */
+  /** True if the quota lets the account's usage grow by `growth`, at the priority `claim`. */
   fits(account: string, growth: number, claim: Claim = 'share'): boolean {
     if (growth <= 0) return true;
     const capacity = this.#capacity;

@@ -47,7 +47,6 @@ export class PreAuthConnections {
     this.#release(endpointsOf(socket));
   }
 
-  /** Closes all connections that have not authenticated yet. */
   close(): void {
     this.#queue.clear();
   }

@@ -5,15 +5,15 @@
 import { Tally } from '../tally';
 
 const SEPARATOR = '\t';
-/** An access key may hold this fraction of what the other keys leave of their account's limit. */
+/** An access key's limit is this fraction of (its account's limit − the other keys' usage). */
 const MEMBER_SHARE = 15 / 16;
 
-/** Builds the hierarchical fair-share id of `member` (such as an access key) under `parent`. */
+/** Joins `parent` and `member` into a path, such as `account<TAB>accessKey`. */
 export function memberOf(parent: string, member: string): string {
   return parent + SEPARATOR + member;
 }
 
-/** Returns the account from a path such as `account<TAB>accessKey`. */
+/** Returns the first component of `holder`, a path such as `account<TAB>accessKey`. */
 export function accountOf(holder: string): string {
   const end = holder.indexOf(SEPARATOR);
   return end < 0 ? holder : holder.slice(0, end);
@@ -25,14 +25,14 @@ export function levelsOf(holder: string): string[] {
   return end < 0 ? [holder] : [...levelsOf(holder.slice(0, end)), holder];
 }
 
-/** Tracks how much of a capacity each account and each of its members holds. */
+/** Tracks the use of a shared capacity by each account, and by its members such as access keys. */
 export class ShareTree {
   readonly #capacity: number;
   readonly #shareOf: (account: string) => number;
   readonly #held = new Tally();
   #total = 0;
 
-  /** @param shareOf the fraction of the capacity not held by others that an account may hold */
+  /** @param shareOf an account's limit, as a fraction of (capacity − other accounts' usage) */
   constructor(capacity: number, shareOf: (account: string) => number) {
     this.#capacity = capacity;
     this.#shareOf = shareOf;

@@ -1,7 +1,7 @@
 import type { Clock } from '../clock';
 import { addTo, getOrAdd } from '../collections';
 
-/** After this long in one event loop iteration, waiting tasks are deferred to the next (T1). */
+/** How long queued tasks may run per event loop iteration. The rest wait for the next (T1). */
 const ROUND_MS_MAX = 20;
 /** Most time slices per event loop iteration, which bounds its cost however many callers wait. */
 const SLICES_PER_ROUND_MAX = 256;
@@ -9,17 +9,17 @@ const SLICES_PER_ROUND_MAX = 256;
 const LONG_SLICE_MS_MIN = 5;
 /** The longest pause that the scheduler imposes on an account or request for using the CPU. */
 const PAUSE_MS_MAX = 1_000;
-/** The CPU time after which background work pauses (T4). */
+/** How long background work may run before it must pause to leave the thread to others (T4). */
 const BACKGROUND_SLICE_MS = 4;
 /** The pause of background work, as a multiple of its CPU time (T4). */
 const BACKGROUND_PAUSE_FACTOR = 2;
-/** Limit on the steps (up to 2 ms each) of one account or request per event loop iteration (T5). */
+/** Most small tasks (up to 2 ms each) that an account or request runs per event loop turn (T5). */
 const STEPS_PER_ROUND_MAX = 8;
 
 /** The unit of fair queuing: a name, such as an account, or an object that stands for a request. */
 type Flow = string | object;
 
-/** A long computation that runs in short, synchronous pieces. Rejects when its signal aborts. */
+/** A long computation, run in short, synchronous pieces. Its methods reject after an abort. */
 export interface BackgroundTask {
   /** Runs one synchronous piece of the task when its account's CPU share allows. */
   run<T>(piece: () => T): Promise<T>;
@@ -51,17 +51,17 @@ export function schedulerOf(clock: Clock): ThreadScheduler {
  */
 export class ThreadScheduler {
   readonly #clock: Clock;
-  /** Callers waiting for CPU time, grouped by `Flow`, with the least recently run group first. */
+  /** Callers waiting for CPU time, by account or request, least recently run first. */
   readonly #runQueue = new Map<Flow, Set<() => void>>();
-  /** Callers that used up their budget in this event loop iteration, and wait for the next. */
+  /** Callers of `step` that hit its limit per event loop iteration, and await the next one. */
   readonly #stepQueue = new Map<Flow, (() => void)[]>();
   readonly #paused = new Set<Flow>();
-  /** Each background flow's CPU time since its last pause. Bounded by the number of accounts. */
+  /** The CPU time that each account's background tasks have used since they were last paused. */
   readonly #backgroundMs = new Map<Flow, number>();
   /** The number of callers in the run queue that are not being throttled. */
   #runnableCount = 0;
   #scheduledCount = 0;
-  /** When work began in this event loop iteration, and the steps each account or request ran. */
+  /** For this event loop iteration: when work began, and the `step` calls by account or request. */
   #round: { startMs: number | null; readonly steps: Map<Flow, number> } | null = null;
 
   constructor(clock: Clock) {
@@ -122,8 +122,8 @@ export class ThreadScheduler {
     while (this.#scheduledCount < Math.min(this.#runnableCount, SLICES_PER_ROUND_MAX)) {
       this.#scheduledCount += 1;
       let [flow, startMs]: [Flow | null, number] = [null, 0];
-      // These two callbacks run back to back, so the second can time the work that the first
-      // resumes.
+      // The first callback resumes a waiting caller. The second runs as soon as that caller yields,
+      // and so measures how long it held the thread.
       this.#clock.defer(() => {
         this.#scheduledCount -= 1;
         [flow, startMs] = [this.#beginSlice(), this.#clock.monotonicMs()];

@@ -33,7 +33,7 @@ export class TokenBucket {
     return Math.max(0, this.#earnedMs - atMs);
   }
 
-  /** Takes tokens, which are earned back at `share` (above 0) times the rate. */
+  /** Takes tokens. `share` (above 0) is the fraction of `tokensPerSecond` at which they refill. */
   take(tokens: number, share: number, nowMs: number): void {
     const refillMs = (1_000 * tokens) / (share * this.#tokensPerSecond);
     this.#earnedMs = Math.max(this.#earnedMs, nowMs - BURST_MS) + refillMs;

@@ -12,16 +12,16 @@ export interface AdminEndpoints {
   readonly registry: Pick<Registry, 'metrics' | 'contentType'>;
   /** False asks the supervisor to restart the process. Default: always true. */
   isLive?(): boolean;
-  /**
-   * Returns what the process waits for, which takes it out of load balancing; null while it can
-   * serve. `/readyz` shows the text to operators.
-   */
+  /** Returns why the process cannot serve, which `/readyz` shows with a 503; null when ready. */
   whyNotReady(): string | null;
   /** Extra health checks by URL path. Each returns null if healthy, or the reason for a 503. */
   readonly conditions?: Readonly<Record<string, () => string | null>>;
   /** Extra read-only documents by path, as JSON. */
   readonly documents?: Readonly<Record<string, () => unknown>>;
-  /** Takes over the socket of a CONNECT request, and must close it before the server closes. */
+  /**
+   * Takes over the socket of a CONNECT request, and must close it before the server closes. Calling
+   * `onAuthenticated` exempts the socket from the limits on unauthenticated connections.
+   */
   readonly onConnect?: (request: IncomingMessage, onAuthenticated: () => void) => void;
 }
 
@@ -69,7 +69,7 @@ export async function startAdminServer(
       response.writeHead(404).end();
     }
   };
-  // Route even invalid requests to `serve`: Node's own replies would skip its pipelining check.
+  // Do not let Node.js answer invalid requests itself: only `serve` refuses HTTP pipelining.
   const server = network.createHttpServer({ requireHostHeader: false });
   server.on('request', serve).on('checkExpectation', serve);
   server.on('connection', (socket) => connections.add(socket));

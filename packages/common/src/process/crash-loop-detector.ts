@@ -10,7 +10,7 @@ import type { Process } from './process';
  * and discarded. Rebuilding it is slow, so a few kills in a row must not trigger that.
  */
 export const CRASHES_MAX = 5;
-/** Uptime that resets the crash count. A corrupt LevelDB crashes sooner, usually in compaction. */
+/** Uptime after which a startup counts as successful, which resets the crash count. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
@@ -27,7 +27,7 @@ export interface CrashLoopDetectorOptions {
  *
  * U1 A startup counts as a crash from before it opens anything until it has run for STABLE_MS, or
  *    has exited with an error or on request.
- * U2 Nothing is discarded while another counted process is alive: it may have the database open.
+ * U2 Nothing is discarded while an earlier startup's process lives: it may have the database open.
  * U3 After a discard the count restarts at one, so the rebuilt database gets as many attempts.
  */
 export class CrashLoopDetector {
@@ -35,7 +35,7 @@ export class CrashLoopDetector {
   readonly #options: CrashLoopDetectorOptions;
   #cancel: (() => void) | null = null;
 
-  /** @param path a file with one line for each counted startup: its process id */
+  /** @param path a file that lists the process id of each startup that counts as a crash */
   constructor(path: string, options: CrashLoopDetectorOptions) {
     this.#path = path;
     this.#options = options;
@@ -53,11 +53,11 @@ export class CrashLoopDetector {
     }
   }
 
-  /** Records this startup. True in a crash loop: discard the database, as it may be the cause. */
+  /** Records this startup. True in a crash loop: the caller must then discard its stored state. */
   async begin(): Promise<boolean> {
     const earlier = await this.#read();
     const { process } = this.#options;
-    // In a container every startup may have the same process id, so our own id proves nothing.
+    // Containers reuse pids, so an earlier startup with our own pid is not another live process.
     const isOtherAlive = (pid: number): boolean =>
       Number.isSafeInteger(pid) && pid > 0 && pid !== process.pid && process.isRunning(pid);
     const isDue = earlier.length >= CRASHES_MAX && !earlier.some(isOtherAlive);
@@ -75,7 +75,7 @@ export class CrashLoopDetector {
     await this.end();
   }
 
-  /** Resets the crash count without blocking the event loop. Idempotent, and never rejects. */
+  /** Ends crash tracking for this run, and resets the crash count. Idempotent; never rejects. */
   async end(): Promise<void> {
     this.#cancel?.();
     await this.#options.files

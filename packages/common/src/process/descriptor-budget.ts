@@ -1,4 +1,4 @@
-/** The fraction of a process's file descriptors that each use may take. Transfers get the rest. */
+/** The fraction of a process's file descriptors for each use. The rest is for object data I/O. */
 const SHARES = {
   clientConnections: 3 / 8,
   /** Fraction of file descriptors for SSTables. LevelDB itself sets this limit (`env_posix.cc`). */
@@ -6,7 +6,7 @@ const SHARES = {
   idleSegments: 1 / 20,
   /** Fraction of file descriptors for unauthenticated connections, per control-plane port. */
   controlPort: 1 / 64,
-  /** Descriptor share for not yet authenticated shard connections, which arrive in bursts. */
+  /** Fraction of file descriptors for unauthenticated connections to a storage node's data port. */
   shardsPort: 1 / 16,
   /** Share for connections that are accepted but not yet handed to a worker process. */
   workerQueue: 1 / 8,

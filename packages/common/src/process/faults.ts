@@ -23,8 +23,8 @@ export const NO_FAULTS: Faults = faultsSchema.parse({});
 
 const POLL_INTERVAL_MS = 250;
 /**
- * Loopback, and the test networks of RFC 2544 (198.18.0.0/15), which development clusters use
- * between network namespaces. No production cluster has these addresses.
+ * The addresses on which fault injection is allowed, because no production cluster uses them:
+ * loopback, and the test networks of RFC 2544 (198.18.0.0/15).
  */
 const HARMLESS_HOST = /^(127\.0\.0\.1|198\.1[89]\.\d{1,3}\.\d{1,3})$/;
 

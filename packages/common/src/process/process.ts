@@ -22,7 +22,6 @@ export interface Process {
   descriptorLimit(): number;
   /** True when the process can open some more files right now. */
   hasSpareDescriptors(): boolean;
-  /** Creates a logger that adds `fields` to each event. */
   createLogger(level: LogLevel, fields: LogFields): Logger;
   /** Adds the metrics of the runtime: CPU, memory, garbage collection and event loop delay. */
   collectMetrics(registry: Registry): void;

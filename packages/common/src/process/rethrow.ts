@@ -8,8 +8,8 @@ export function throwUncaught(error: Error): void {
 }
 
 /**
- * Throws from a deferred callback of `clock`, for a bug that has no caller to receive it. A
- * gateway's clock catches and reports the error. Any other kind of node crashes.
+ * Throws from a deferred callback, for a bug that has no caller to receive it. A gateway catches
+ * and reports errors in such callbacks. Any other kind of node crashes.
  */
 export function throwDeferred(clock: Pick<Clock, 'defer'>, error: unknown): void {
   clock.defer(() => {

@@ -9,7 +9,7 @@ export interface Topic<Message, Response> {
 /** The workers that share the work and the limits of one node. */
 export interface Siblings {
   readonly index: number;
-  /** Subscribes to a topic. `onMessage` returns the reply to the sender. Use only plain data. */
+  /** Subscribes to messages between worker processes. Messages and replies must be plain data. */
   topic<Message, Response>(
     name: string,
     onMessage: (message: Message) => Response,

@@ -9,11 +9,11 @@ import { elapsedMsOf } from './backup-plan';
 /** Upper bound on the clock skew between the leaders of two Raft groups. */
 const LEADER_SKEW_MS = MINUTE_MS;
 
-/** Cursor in an index group's blob deletion queue, past the blobs that backups still need. */
+/** How far a blob deletion queue has been scanned, and how much of it backups still need. */
 export interface KeptGarbage {
-  /** All blobs in the deletion queue up to this entry id are kept for a backup or deleted. */
+  /** Each blob up to this deletion queue entry is either already deleted, or needed by a backup. */
   afterId: string | null;
-  /** Shard bytes that backups still need, of the blobs in the deletion queue up to `afterId`. */
+  /** The part of `totalBytes` that belongs to the deletion queue entries up to `afterId`. */
   settledBytes: number;
   /** Shard bytes of all deleted blobs that this index group retains for backups. */
   totalBytes: number;
@@ -30,7 +30,7 @@ export interface KeptGarbage {
  */
 export class BackupHolds {
   readonly #catalog: BackupCatalog;
-  /** Ids of backups that no longer block shard deletion. Kept here in case persisting it fails. */
+  /** Backups that no longer block shard deletion, even if saving that in `#catalog` failed. */
   #released: ReadonlySet<string> = new Set();
   #times = '';
   #garbage = new Map<string, KeptGarbage>();
@@ -59,7 +59,7 @@ export class BackupHolds {
     return sumOf([...this.#garbage.values()].map(({ totalBytes }) => totalBytes));
   }
 
-  /** True if backups exist and a job has skipped a shard deletion because of them. */
+  /** True if backups exist, and shards that were due for deletion have been kept for them. */
   get hasKept(): boolean {
     return this.backups.length > 0 && this.#hasKept;
   }
@@ -74,8 +74,8 @@ export class BackupHolds {
   }
 
   /**
-   * Returns how far an index group's deletion queue was scanned, and how many of its bytes backups
-   * still need. The caller updates the result in place. It resets when the set of backups changes.
+   * Returns a tally of the deleted bytes in an index group that backups still need, with the
+   * position where counting stopped. The caller updates it in place. It resets when backups change.
    */
   garbageOf(indexGroup: string): KeptGarbage {
     const known = this.backups.length === 0 ? undefined : this.#garbage.get(indexGroup);
@@ -110,7 +110,7 @@ export class BackupHolds {
     );
   }
 
-  /** Releases the holds of these backups, so jobs may delete shards that only they reference. */
+  /** Lets garbage collection delete the shards that are kept only for these backups. */
   async release(backups: readonly BackupEntry[]): Promise<void> {
     const listed = this.#catalog.current.backups.filter(({ id }) => this.#released.has(id));
     const released = new Set([...listed, ...backups].map(({ id }) => id));

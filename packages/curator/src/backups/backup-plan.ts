@@ -33,7 +33,7 @@ export function isBackupDue(
   const newest = newestOnDisks(catalog);
   if (newest === undefined) return nowMs >= sinceMs + soonMs;
   if (newest.isDateSuspect === true) return true;
-  // After a root key rotation, back up early: the operator will discard the old key.
+  // Back up early after a root key rotation: the last backup is useless once the old key is gone.
   const hasOldKey = newest.result.rootKeys.join() !== rootKeys.join();
   const { failure } = catalog;
   // Retry a failed backup with exponential backoff, because each attempt is expensive.
@@ -49,10 +49,11 @@ export function isBackupDue(
 
 /**
  * Returns the metadata backups to keep. The newest one on the cluster's disks always stays. But if
- * it has expired and scheduled backups are off, it no longer protects its shards from garbage
- * collection. A nearly full catalog is thinned to one backup per scheduled interval.
+ * it has expired and scheduled backups are off, the deleted object data that it refers to may be
+ * garbage collected. If `catalog` is nearly full, only one backup per scheduled interval stays.
  *
- * Age is measured in cluster uptime (`elapsedMs`), so no wall clock step expires a backup.
+ * @param elapsedMs cluster uptime. It measures age, so that a wall clock step expires no backup.
+ * @param trustedMs wall time, used only to expire the oldest backup of a nearly full catalog
  */
 export function retainedBackups(
   catalog: Catalog,
@@ -65,8 +66,8 @@ export function retainedBackups(
   const oldest = catalog.backups.find(({ elsewhere }) => elsewhere === null);
   const isRetained = (each: BackupEntry): boolean => {
     const untilMs = each.elsewhere?.keepUntilMs ?? each.asOfMs + keepMinutes * MINUTE_MS;
-    // A backup normally ages only while the cluster runs. If the backup list is nearly full,
-    // downtime counts too for the oldest one.
+    // Backups normally expire by cluster uptime (`elapsedMs`). To make room in a nearly full
+    // catalog, the oldest also expires by wall time (`trustedMs`), which includes downtime.
     const isEvicted = isCrowded && each === oldest && trustedMs >= untilMs;
     return elapsedMs - elapsedMsOf(each) < untilMs - each.asOfMs && !isEvicted;
   };
@@ -84,14 +85,14 @@ export function retainedBackups(
   });
 }
 
-/** Returns the backup's time in cluster uptime, which wall clock jumps do not affect. */
+/** When the backup was taken, on the cluster's monotonic clock if recorded, else in wall time. */
 export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
   return elapsedMs ?? asOfMs;
 }
 
 /**
- * After a backward clock step, marks future-dated backups as of unknown age, and clamps the last
- * failure's time to now. Backups keep their dates, because the clock may have been right before.
+ * After a backward clock step, sets `isDateSuspect` on future-dated backups. Their dates stay, as
+ * the old clock may have been right. A future-dated backup failure is moved to `nowMs`.
  */
 export function markSuspectDates(catalog: Catalog, nowMs: number): Catalog {
   const { failure } = catalog;

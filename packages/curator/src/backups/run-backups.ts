@@ -18,7 +18,7 @@ import { isDeletionHeld } from '@azimuth/runtime';
 import type { CuratorContext } from '../curator-context';
 import { isBackupDue, retainedBackups } from './backup-plan';
 
-/** Each backup round scrubs one of this many parts of the newest backup, to detect corruption. */
+/** Each backup run verifies a different 1/`SCRUB_PARTS` of the newest stored backup. */
 const SCRUB_PARTS = 24;
 
 /**
@@ -52,8 +52,9 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
   if (error !== undefined) context.logger.error({ error }, 'a backup has failed, or lacks a copy');
   const reason = String(error?.detail['reason'] ?? error?.message);
   await catalog.change((now) => {
-    // Keep suspecting corruption if this backup failed, or if another was requested meanwhile:
-    // `backup verify` does that on finding a bad chunk, which this backup may have reused.
+    // `isSuspect` means that stored backup chunks may be corrupt. Clear it only if this backup
+    // succeeded and no other was requested meanwhile. Such a request may mean that `backup verify`
+    // has found a bad chunk, which this backup may have reused.
     const isSuspect = now.isSuspect && (error !== undefined || now.requested > before.requested);
     const earlier = isSuspect ? now.failure : null;
     const retries = now.failure === null ? 0 : (now.failure.retries ?? 0) + 1;
@@ -61,11 +62,11 @@ export async function runBackups(context: CuratorContext, sinceMs: number): Prom
       error === undefined ? earlier : { timeMs: context.leaderNowMs(), reason, retries };
     return { served: before.requested, rounds: now.rounds + 1, isSuspect, failure };
   });
-  // Keep a failed backup's chunks so that a retry can reuse them, unless the disks are full.
+  // Prune after a success, or if disks are full. Otherwise a retry can reuse the partial backup.
   if (errors.every((each) => each.code === 'DISK_FULL')) await pruneDisks(context);
 }
 
-/** Takes a backup, unless the newest is still current. Returns the errors of the failed disks. */
+/** Takes a backup, unless an intact one has the same state. Returns the failed disks' errors. */
 async function backUp(context: CuratorContext, before: Catalog): Promise<readonly StoreError[]> {
   const { view, logger, signal } = context;
   const backups = backupContext(context);
@@ -82,7 +83,7 @@ async function backUp(context: CuratorContext, before: Catalog): Promise<readonl
     await new BackupCatalog(context).changeEntry(newest.id, times);
     return [];
   }
-  // Corruption is correlated, so one bad chunk calls for verifying all reused chunks.
+  // The new backup reuses chunks of earlier ones. If any may be corrupt, verify them all.
   const isThorough = before.isSuspect || !isIntact;
   const { backup, failures } = await takeBackup(backups, { stores, elsewhere: null, isThorough });
   const { sizeBytes, writtenBytes, places } = backup.result;
@@ -107,12 +108,13 @@ async function isIntactOn(
   }
 }
 
-/** Deletes backups that the catalog does not list, but leaves each zone at least one backup. */
+/** Deletes backups that the metadata no longer lists, but leaves each zone at least one backup. */
 async function pruneDisks(context: CuratorContext): Promise<void> {
   const { view, logger, signal } = context;
   const catalog = await new BackupCatalog(context).read();
   const listed = new Set(catalog.backups.map(({ id }) => id));
-  // Delete nothing after a restore: the restored list of backups omits those taken later.
+  // A catalog restored from a backup omits all later backups. So keep everything while deletion is
+  // paused (`isDeletionHeld`), as it is after a restore, or if the catalog lists none on the disks.
   const keepsAll = isDeletionHeld(view) || newestOnDisks(catalog) === undefined;
   const { clusterId } = view.map().settings;
   const zoneOf = (diskId: string): string | undefined =>

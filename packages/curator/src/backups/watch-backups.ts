@@ -23,14 +23,14 @@ const NOTABLE_SHARE = 0.05;
  * Limits the space of deleted shards retained for backups, and exports the backup metrics. Above
  * the limit, the oldest backup stops retaining shards. When a disk is nearly full, all do.
  *
- * @param sinceMs when this curator became the leader; the origin of the age if no backup exists
+ * @param sinceMs when this curator became leader. Without a backup, the age metric counts from it.
  */
 export async function watchBackups(context: CuratorContext, sinceMs: number): Promise<void> {
   const { holds, view, logger } = context;
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
-  // The age of a future-dated backup is unknown, so flag it: garbage collection then assumes that
-  // it may need any shard. That is done in this job because an operator cannot pause it.
+  // Flag future-dated backups: their age is unknown, so garbage collection must assume that they
+  // need every shard. This job sets the flag because operators cannot pause this job.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;
@@ -50,7 +50,8 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   gauges.deletionHeld.set(isDeletionHeld(view) ? 1 : 0);
 
   const isTight = holds.hasKept && (await isAnyDiskNearlyFull(context));
-  // A limit of 0 forbids keeping any shards for backups, even those that `keptBytes` misses.
+  // Stop keeping deleted shards for backups if a disk is nearly full, or their limit is 0 bytes.
+  // Test `hasKept` for that, because `keptBytes` does not count every kept shard.
   const keepsNothing = isTight || (bytesMax === 0 && holds.hasKept);
   if (keepsNothing || keptBytes > bytesMax) {
     const backups = holds.backups.slice(0, keepsNothing ? undefined : 1);
@@ -70,7 +71,7 @@ function ageMsOf(backup: BackupEntry, context: CuratorContext): number {
 
 async function isAnyDiskNearlyFull({ view, backups, signal }: CuratorContext): Promise<boolean> {
   const map = view.map();
-  // Check `full` too: a disk can reach its free space floor before it reports `isNearlyFull`.
+  // A disk may already refuse writes (state `full`) without reporting `isNearlyFull` below.
   for (const { diskId, state } of map.disks.values())
     if (state === 'full' && isDiskReadable(map, diskId)) return true;
   const disks = await findDisks(map, backups.openDisks, signal);

@@ -75,7 +75,7 @@ function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorCon
           )
             progress.changed += 1;
         } catch (error) {
-          // One version without its key or its shards must not stop the others.
+          // Count a failure such as a missing KMS key or lost shards, and go on to other versions.
           if (
             !(error instanceof StoreError) ||
             (error.isRetryable && !hasCode(error, 'TOO_FEW_SHARDS', 'ZONE_OUT'))
@@ -90,7 +90,7 @@ function jobOf(conversion: Conversion): ScanJob<'encrypt' | 'rewrap', CuratorCon
   };
 }
 
-/** Applies `conversion` to one version. Returns false if it is deleted or already converted. */
+/** Encrypts a version or rewraps its key. False if the version is gone or needs no change. */
 async function convert(
   context: CuratorContext,
   bucket: BucketRecord,

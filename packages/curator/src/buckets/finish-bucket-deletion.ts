@@ -7,7 +7,7 @@ import { listBuckets } from './read-buckets';
 
 const UPLOAD_PAGE = 200;
 const GROUPS_AT_A_TIME = 8;
-/** Most buckets, per account and job run, whose writes are unblocked after an aborted deletion. */
+/** Per account and run, the most buckets to make writable again after an aborted deletion. */
 export const LIFTS_MAX = 16;
 
 /**
@@ -68,7 +68,8 @@ async function finishDeletion(context: CuratorContext, bucket: BucketRecord): Pr
     contents.push({ group, ...(await metadata.index(group, 'FenceBucket', fence, { signal })) });
   }
   if (contents.some(({ hasVersions }) => hasVersions)) {
-    // Cancel the deletion before unblocking writes, or a bucket with new data could be removed.
+    // The bucket is not empty. Cancel its deletion before `liftFences` lets writes in again, or it
+    // could be removed with new data in it.
     const takeBack = { name, bucketId, isDeleting: false as const, mark };
     await metadata.root('MarkBucketDeleting', takeBack, { signal });
     await liftFences(context, bucket);

@@ -15,12 +15,15 @@ import { replicationOf } from '@azimuth/s3-protocol';
 import { indexGroups } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** Most warnings in `azimuth status` about destinations that reject future-dated versions. */
+/**
+ * Most replication destinations that `azimuth status` lists as rejecting versions whose timestamps
+ * are beyond their horizon: too far ahead of their clock.
+ */
 const HORIZONS_MAX = 20;
 
 type Backlog = Awaited<ReturnType<typeof readReplicationBacklog>>;
 
-/** Cached empty backlogs, valid while the bucket's event logs still end at the positions `ends`. */
+/** Caches a bucket's empty replication backlog until its event logs grow past `ends`. */
 const settled = new WeakMap<BucketRecord, { readonly ends: string; readonly backlog: Backlog }>();
 
 /** Reads each bucket's replication backlog. Idle buckets are served from a cache. */
@@ -53,8 +56,8 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
     const isSettled = backlog.rules.every(
       ({ pendingVersions, failed }) => pendingVersions + sumOf(Object.values(failed)) === 0,
     );
-    // The cache is invalidated when one of the bucket's event logs grows. So do not cache if an
-    // index group has no such log: its changes would go unnoticed.
+    // Cache an empty backlog until `ends`, the end of the bucket's event log in each index group,
+    // changes. Do not cache if a group has no such log: its writes would go unnoticed.
     if (isSettled && !ends.includes(undefined)) settled.set(bucket, { ends: ends.join(), backlog });
     found.push({ bucket: name, backlog });
   }
@@ -62,8 +65,9 @@ async function readBacklogs(context: CuratorContext, buckets: readonly BucketRec
 }
 
 /**
- * Sets each replication rule's backlog gauges (R-13), here so that they outlive a dead replication
- * worker. Also publishes which destinations reject versions as dated too far in the future.
+ * Sets each replication rule's backlog gauges (R-13). The curator does this, so that they keep
+ * updating while the replication worker is down. Also publishes which destinations reject versions
+ * as dated too far in the future.
  */
 export async function measureReplication(
   context: CuratorContext,

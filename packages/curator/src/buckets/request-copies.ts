@@ -24,15 +24,15 @@ const KEYS_IN_PARALLEL = 16;
 const PAGE_VERSIONS = 500;
 const WAIT_MS = 1_000;
 /**
- * Consumer lag, per destination and index group, above which replication scans pause. A bucket's
- * event log retains a hundred times as many, so a scan never makes it drop events.
+ * A scan that queues versions for replication pauses above this many pending events per destination
+ * and index group. The event log holds 100 times as many events, so a scan cannot overflow it.
  */
 const WAITING_EVENTS_MAX = 10_000;
 
 type ReplicationPurpose = (typeof REPLICATION_SCANS)[number];
 type CopyStates = readonly (readonly [destination: string, state: ReplicationState])[];
 
-/** Selects the destinations to replicate a version to, by the purpose of the bucket scan. */
+/** For each kind of bulk replication job, selects the destinations to copy a version to. */
 const CHOICES: Readonly<
   Record<ReplicationPurpose, (bucket: BucketRecord, head: VersionHead) => CopyStates>
 > = {
@@ -54,7 +54,7 @@ export const COPY_SCAN: ScanJob<ReplicationPurpose, CuratorContext> = {
   mayContinue: areConsumersNear,
 };
 
-/** Returns the version's replication states that have `status`, reset to PENDING. */
+/** Returns a new PENDING state for each destination where the version's copy has `status`. */
 function statesWith(status: ReplicationState['status'], { replication }: VersionHead): CopyStates {
   return Object.entries(replication ?? {})
     .filter(([, state]) => state.status === status)
@@ -62,8 +62,8 @@ function statesWith(status: ReplicationState['status'], { replication }: Version
 }
 
 /**
- * Requests replication of a page of versions through the event log, and adds them to `result`. Each
- * key's oldest version goes first, because non-Azimuth destinations order versions by arrival.
+ * Queues a page of versions for replication, and adds their count and size to `result`. Each key's
+ * oldest version goes first, because non-Azimuth destinations order versions by arrival.
  */
 async function requestCopies(
   result: CopyRequests | null,
@@ -127,7 +127,7 @@ async function requestForVersions(
   return sum;
 }
 
-/** Stores the replication `states` on a version. Returns false if the version was deleted. */
+/** Queues a version for replication by storing `states` on it. False if the version is gone. */
 async function requestCopy(
   context: CuratorContext,
   { bucketId }: BucketRecord,
@@ -148,8 +148,8 @@ async function requestCopy(
 }
 
 /**
- * Yields the versions of a key in pages. The last page comes first, but each page has its newest
- * version first. Only the starts of the pages are kept in memory.
+ * Yields a key's ListVersions pages in reverse, so the page with the oldest versions comes first.
+ * Within a page, versions stay newest first.
  */
 async function* pagesOldestFirst(
   { context, bucket: { bucketId } }: Job,

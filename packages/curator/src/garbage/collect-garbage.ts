@@ -28,7 +28,8 @@ export async function collectGarbage(
   ages = new GarbageAges(),
 ): Promise<void> {
   partial.invalidate(context.view.map());
-  // A split renames an index group. Forget the old name, or its garbage bytes would count twice.
+  // Garbage is counted by index group name, which has a suffix that changes when the group splits
+  // (`index-0@3`). Drop the counts under outdated names, or those bytes would count twice.
   context.holds.forgetGarbage(indexGroups(context));
   await forEachIndexGroup(context, (indexGroup) =>
     collectGroup(context, indexGroup, partial, ages),
@@ -48,8 +49,8 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // The lead curator also deletes blobs assigned to other curators. It does not rescan this part
-    // of the deletion queue, so they would be left behind if their curator exited.
+    // Skip blobs that a backup needs (`held`). The lead curator also deletes blobs assigned to
+    // other curators: its cursor moves past them, so they would leak if their own curator exited.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );
@@ -105,7 +106,10 @@ async function collectPage(
   return gone.length;
 }
 
-/** True if a placement group absent from the map was removed, not created since. Ids only grow. */
+/**
+ * For a `pgId` that the map lacks: true if the placement group was removed, false if it may be
+ * newer than the map. Ids only grow, so a higher id in the map proves the removal.
+ */
 function wasRemoved({ groups }: ClusterMap, pgId: number): boolean {
   return [...groups.keys()].some((other) => other > pgId);
 }
@@ -118,8 +122,8 @@ function unreachableDisks(map: ClusterMap, { blob }: OutboxEntry): readonly Disk
 }
 
 /**
- * Disks that must confirm a blob's deletion. Excludes lost, fenced and operator-abandoned disks. If
- * such a disk returns, its shards are orphans.
+ * Disks that must confirm a blob's deletion. Excludes those that are lost, fenced, or both retired
+ * and unreadable. If such a disk returns, its shards are orphans.
  */
 function disksToContact(
   map: ClusterMap,
@@ -133,7 +137,7 @@ function disksToContact(
     .filter(({ diskId }) => !isGivenUp(map, diskId) && map.disks.get(diskId)?.state !== 'fenced');
 }
 
-/** Deletes a blob's shards on the disks that are reachable in `map`. True if all confirmed it. */
+/** Deletes a blob's shards, skipping disks unreachable in `map`. True if no request failed. */
 export async function deleteEverywhere(
   context: CuratorContext,
   group: PlacementGroup,

@@ -43,8 +43,8 @@ export class OrphanCandidates {
 }
 
 /**
- * Runs the due scans for unreferenced blobs. An incremental scan checks each blob once. A rarer
- * full scan finds what that missed because a disk was offline or another curator took over.
+ * Runs the due scans for unreferenced blobs. The frequent scan covers only new blobs, and can miss
+ * some, for example while a disk is offline. So a rarer scan covers all blobs.
  */
 export async function findOrphans(
   context: CuratorContext,

@@ -21,7 +21,7 @@ const POLL_INTERVAL_MS = 3_600_000;
 const REVISIT_MS = 24 * 3_600_000;
 
 interface Visit {
-  /** Changes when the node restarts or other inputs of the search change, which repeats it. */
+  /** Inputs of the last stray shard search, such as node incarnation. A change reruns it. */
   readonly state: string;
   readonly nextMs: number;
 }
@@ -79,8 +79,9 @@ export class StraySearch {
 }
 
 /**
- * True if the shards of a placement group absent from the map must not be deleted now. They may be
- * a blob's only copies, so they are also kept while an operator has paused orphan deletion.
+ * True if the shards of a placement group absent from the map must not be deleted now. Whatever
+ * protects the old copies of moved shards protects them. So does a pause of orphan deletion,
+ * because they may be a blob's only copies.
  */
 function areLeftoversHeld(context: CuratorContext, pgId: number): boolean {
   const { view, clock } = context;
@@ -111,7 +112,8 @@ export async function collectStrays(
 ): Promise<void> {
   for await (const all of listGroup(context, group, [diskId])) {
     if (!isCurrent(context, group)) throw new StoreError('UNAVAILABLE', { pgId: group.pgId });
-    // While deletion is on hold, handle only the shards that must be copied to their proper disk.
+    // While these misplaced shards must not be deleted, for example because a backup needs them,
+    // handle only those that must be copied to their assigned disk.
     const page = areStraysHeld(context, group)
       ? await missingOnSlotDisks(context, group, all)
       : all;
@@ -120,9 +122,9 @@ export async function collectStrays(
 }
 
 /**
- * Deletes a disk's shards of a placement group that is absent from the cluster map. The group may
- * be newer than our map, or forgotten by a disaster recovery, so this deletes only blobs that are
- * unreferenced and too old to be committed.
+ * Deletes a disk's shards of a placement group that is absent from the cluster map. They may still
+ * be needed: the group may be newer than our map, or forgotten by a disaster recovery. So this
+ * deletes only unreferenced blobs whose upload is past the deadline for committing them.
  */
 async function collectLeftovers(
   context: CuratorContext,
@@ -135,7 +137,7 @@ async function collectLeftovers(
     const resolved = await throttle.run(() => resolveBlobs(context, page), signal);
     for (const { blob, found } of await deadBlobs(context, page, resolved)) {
       if (view.map().groups.has(pgId)) return;
-      // Deletion is on hold. Throw rather than return, so that this disk is retried later.
+      // Throw rather than return, so that this disk is retried once deletion is allowed again.
       if (areLeftoversHeld(context, pgId)) throw new StoreError('UNAVAILABLE', { pgId });
       for (const { shardIndex } of found)
         await deleteStray(context, diskId, blob.blobId, shardIndex);
@@ -143,7 +145,7 @@ async function collectLeftovers(
   }
 }
 
-/** Returns blobs whose commit deadline has passed, if a quorum confirms they are unreferenced. */
+/** Returns blobs too old for an upload to commit, if a quorum confirms they are unreferenced. */
 function deadBlobs(
   context: CuratorContext,
   page: readonly ListedBlob[],
@@ -157,7 +159,7 @@ function deadBlobs(
   return withWitnesses(context, old);
 }
 
-/** Of blobs with a shard left on an old disk, returns those where the new disk lacks that shard. */
+/** Returns the blobs with a shard in `page` that is missing from the disk where it belongs. */
 async function missingOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,
@@ -184,8 +186,8 @@ async function collectPage(
   { diskId, page }: DiskPage,
 ): Promise<void> {
   const { resolved, slotVerdicts } = await restoreMisplacedShards(context, group, { diskId, page });
-  // Stop if deletions are suspended, but only after the copying above. A metadata restore suspends
-  // them, yet needs that copying: its older cluster map may expect shards on their former disks.
+  // Deletion may be suspended, as after a metadata restore. `restoreMisplacedShards` must run even
+  // then, because the restored cluster map may expect shards on disks that they have since left.
   if (areStraysHeld(context, group)) return;
   const dead = new Set((await deadBlobs(context, page, resolved)).map(({ blob }) => blob.blobId));
   const strays = page.flatMap(({ blob: { blobId }, found }) => {
@@ -199,7 +201,7 @@ async function collectPage(
       });
   });
   for (const { blobId, shardIndex } of strays) {
-    // Stop if the placement group has changed meanwhile: this disk may need its shards again.
+    // Stop deleting if the placement group has changed: it may have moved back to this disk.
     if (!isCurrent(context, group)) return;
     await deleteStray(context, diskId, blobId, shardIndex);
   }

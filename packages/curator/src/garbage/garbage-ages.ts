@@ -4,10 +4,10 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** Most (position, time) samples kept per deletion queue. Dropping one only delays deletions. */
+/** Most observations of a deletion queue's end that are kept, to tell the age of its entries. */
 const WATERMARKS_MAX = 32;
 
-/** A time, by our clock and the leader's, when all garbage entries up to `lastId` existed. */
+/** When the deletion queue was seen to reach `lastId`, on both our clock and the leader's. */
 interface Watermark {
   readonly lastId: string;
   readonly monotonicMs: number;
@@ -15,8 +15,8 @@ interface Watermark {
 }
 
 /**
- * Computes how long blobs have been queued for deletion. An entry with a timestamp in the future
- * would block its queue until then, so it ages by this process's monotonic clock instead.
+ * Computes how long blobs have been queued for deletion. An entry dated in the future is aged by
+ * this process's monotonic clock, or it would block the entries behind it until that date.
  */
 export class GarbageAges {
   readonly #watermarks = new Map<string, readonly Watermark[]>();

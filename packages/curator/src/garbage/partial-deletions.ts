@@ -2,7 +2,7 @@ import { isDiskReadable } from '@azimuth/placement';
 import type { ClusterMap, DiskId } from '@azimuth/placement';
 import type { OutboxEntry } from '@azimuth/records';
 
-/** Size limit of the cache below: enough to track 50 million deleted blobs in about 30 MiB. */
+/** Most bitmaps in `PartialDeletions`: enough for 50 million deleted blobs, in about 30 MiB. */
 const BITMAPS_MAX = 200_000;
 
 /**
@@ -11,11 +11,11 @@ const BITMAPS_MAX = 200_000;
  * entry only repeats its deletion.
  */
 export class PartialDeletions {
-  /** A set of deletion queue entry ids, as one bitmap per queue and 256 consecutive ids. */
+  /** The cached entries' ids. Each bitmap covers 256 consecutive ids of one index group. */
   readonly #bitmaps = new Map<string, bigint>();
   readonly #awaited = new Set<DiskId>();
 
-  /** Lets all deletions be retried once a disk that blocked one has returned or was removed. */
+  /** Clears this cache once a disk that blocked a shard deletion is readable again or removed. */
   invalidate(map: ClusterMap): void {
     if ([...this.#awaited].every((id) => map.disks.has(id) && !isDiskReadable(map, id))) return;
     this.#bitmaps.clear();
@@ -35,7 +35,7 @@ export class PartialDeletions {
   }
 }
 
-/** Maps a deletion queue entry to a bit in a 256-bit bitmap, by its id's last two hex digits. */
+/** Returns the name of the bitmap that tracks a queued deletion, and the mask of its bit. */
 function positionOf(indexGroup: string, { id }: OutboxEntry) {
   return { name: `${indexGroup}/${id.slice(0, -2)}`, bit: 1n << BigInt(`0x${id.slice(-2)}`) };
 }

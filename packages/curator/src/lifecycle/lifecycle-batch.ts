@@ -79,7 +79,8 @@ export class LifecycleBatch implements LifecycleJob {
   };
 
   readonly add: LifecycleJob['add'] = async (result, page, context, { purpose, startedMs }) => {
-    // Our cached time may predate the scan's start, and would then miss actions that are due today.
+    // `trustedNowMs` is cached and may still show yesterday, which would miss today's actions. So
+    // use the scan's start time if that is later, unless it is implausibly far ahead.
     const trustedMs = context.trustedNowMs();
     const nowMs = isFutureDated(startedMs, trustedMs) ? trustedMs : Math.max(trustedMs, startedMs);
     const planned = await this.#task.collect(this.#planner.plan(page, nowMs));
@@ -110,7 +111,8 @@ export class LifecycleBatch implements LifecycleJob {
     }
     // Oldest first: deleting a newer version resets the noncurrent age of the one before it (L-7).
     due.reverse();
-    // Transitions use this process's memory, so all index groups share one concurrency limit.
+    // Use one queue per index group, for parallelism. But storage class transitions buffer object
+    // data in this process, so a batch with any uses a single queue to bound memory.
     const movesBytes = due.some(([, { effect }]) => effect.kind === 'transition');
     const queues = movesBytes ? [due] : [...groupBy(due, ([head]) => this.#groupOf(head)).values()];
     await mapLimited(queues, queues.length, (queue) =>

@@ -21,12 +21,12 @@ import type { LifecyclePurpose } from './lifecycle-batch';
 
 /** Minimum time between two lifecycle passes of a bucket on the same day. */
 const PAUSE_MS_MIN = 5_000;
-/** Maximum fraction of time that a bucket spends in lifecycle passes beyond the daily one. */
+/** Lifecycle scans run daily. Extra scans of a bucket take at most this fraction of the time. */
 const EXTRA_SHARE = 0.01;
 const RETRY_MS = 60_000;
 /** Retry delay of an incomplete lifecycle pass, as a fraction of how long its work is overdue. */
 const RETRY_SHARE = 0.25;
-/** Most buckets per account that get extra lifecycle scans, which let owners try out new rules. */
+/** Most buckets per account whose new lifecycle rules run more than daily, for quick feedback. */
 const TRIALS_MAX = 32;
 
 /**
@@ -44,7 +44,7 @@ export class LifecyclePasses {
   readonly #schedule: BucketSchedule;
   /** By account, the buckets with new rules. They get extra scans, so that owners can test them. */
   readonly #trials = new Map<string, Trials>();
-  /** Names of the buckets for which this curator may be exporting `lifecycle.lagSeconds`. */
+  /** The buckets whose `lifecycle.lagSeconds` gauge we must remove when we stop scanning them. */
   readonly #measured = new Set<string>();
 
   constructor({ lifecycle }: CuratorMetrics) {
@@ -57,10 +57,11 @@ export class LifecyclePasses {
   /** Returns one task for each bucket assigned to this curator that has lifecycle work due. */
   due(context: CuratorContext): readonly Partition[] {
     const { view, share, metrics } = context;
-    // Wait until a forward clock jump is confirmed. Until then, rules are evaluated at the time
-    // before the jump, so the daily scan would miss the new day's actions, yet count as done.
+    // After the leader's clock jumps forward, rules still use the old time (`trustedNowMs`) until
+    // the jump is accepted as correct. Wait for that, or the new day's scan would miss that day's
+    // actions, yet count as done.
     if (isFutureDated(context.leaderNowMs(), context.trustedNowMs())) return [];
-    // Curators divide buckets by the id's last byte: tracking an owner per bucket would be costly.
+    // Buckets are assigned to curators in 256 partitions, by the last byte of their hex id.
     const isOurs = ({ bucketId }: BucketRecord) => share.owns(`lifecycle/${bucketId.slice(-2)}`);
     const due = this.#schedule.due(view, context.leaderNowMs()).filter((bucket) => {
       if (isOurs(bucket)) return true;
@@ -86,14 +87,14 @@ export class LifecyclePasses {
   }
 }
 
-/** Picks the buckets whose lifecycle rules are newest. Extra scans let owners test them (L3). */
+/** Picks which of an owner's buckets get extra lifecycle scans to try out new rules (L3). */
 class Trials {
   #newest: { readonly bucketId: string; readonly rulesMs: number; readonly fromMs: number }[] = [];
 
   /**
-   * Returns when a bucket may start the extra lifecycle scans that let its owner test new rules;
-   * Infinity unless its rules are among the `TRIALS_MAX` newest. A bucket seen for the first time
-   * waits briefly, because a curator that has just started may yet find buckets with newer rules.
+   * Returns when a bucket may start the extra lifecycle scans that let its owner test new rules.
+   * Only the `TRIALS_MAX` buckets with the latest rule change (`rulesMs`) may; others get Infinity.
+   * A newly seen bucket waits briefly, because buckets not yet visited may displace it.
    */
   fromMs(bucketId: string, rulesMs: number, nowMs: number): number {
     const isOwn = (trial: { readonly bucketId: string }): boolean => trial.bucketId === bucketId;
@@ -143,7 +144,7 @@ async function needsPasses(context: CuratorContext, bucket: BucketRecord): Promi
   return false;
 }
 
-/** Advances the dry run of the bucket's current rules (L1). Returns it once finished, or null. */
+/** Advances the dry run of the bucket's lifecycle rules (L1). Returns null until it is finished. */
 async function previewed(
   context: CuratorContext,
   bucket: BucketRecord,
@@ -174,7 +175,7 @@ function isFinishedFor(bucket: BucketRecord, scan: LifecycleScan | null): scan i
   return scan?.finishedMs != null && scan.result?.rules === rulesDigest(bucket);
 }
 
-/** Returns when a lifecycle pass is next due: daily (L2), for new rules (L3) or to retry (L4). */
+/** Returns when a bucket's next lifecycle scan is due, by rules L2 to L4 in this file. */
 function nextPassMs(
   { startedMs, finishedMs, result }: FinishedScan,
   { rulesMs, trialFromMs, dayMs }: Readonly<Record<'rulesMs' | 'trialFromMs' | 'dayMs', number>>,

@@ -16,18 +16,18 @@ export const REWIND_ALWAYS_MS = 7 * 24 * 3_600_000;
 type OldBody = IndexQueries['NextOldBodies']['result']['bodies'][number];
 
 /**
- * Moves each index group's oldest inline bodies to the storage disks until `inlineBytesKept`
- * remain. Each becomes an ordinary blob, covered by repair, garbage collection and backups.
+ * Small objects' data (bodies) is stored inline in the metadata. This moves the oldest to the
+ * storage disks, as ordinary blobs, until each index group holds at most `inlineBytesKept` bytes.
  *
  * I1 A body leaves the metadata only when all copies of its blob are durable and it was read back.
  * I2 The blob holds the stored bytes unchanged, so no encryption key is needed.
  * I3 The blob spans all zones, whatever the storage class, as the metadata did.
  */
 export class OldBodies {
-  /** By index group, when to restart the scan for inline object data from the beginning. */
+  /** By index group, when the search for objects to move to disks starts over from the oldest. */
   readonly #rewindMs = new Map<string, number>();
 
-  /** Moves old objects' data from the metadata to the disks. The next run retries any failures. */
+  /** Moves the oldest inline objects from the metadata to disks. The next run retries failures. */
   async move(context: CuratorContext): Promise<void> {
     const failed = new Set<string>();
     let round = 0;
@@ -82,7 +82,7 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     {
       sizeBytes: inline.length,
       indexSlot: indexSlotOfKey(version.bucketId, version.key),
-      // Demand full redundancy (`strict`), unless the cluster has only its first zone so far.
+      // Demand full redundancy (`strict`), except in a one-zone cluster that awaits more zones.
       outagePolicy: awaitsZones(view.map()) ? 'reduced' : 'strict',
       isCompressed: false,
       signal,
@@ -98,8 +98,8 @@ async function moveBody(context: CuratorContext, { inline, ...version }: OldBody
     await metadata.index(group, 'MoveBody', args, { signal });
     metrics.bodiesMoved.inc();
   } catch (error) {
-    // Never discard the blob here. After PRECONDITION_FAILED it is already queued as garbage, and
-    // after any other error the version may refer to it.
+    // Do not discard `data.blobs`. After PRECONDITION_FAILED they are already queued as garbage.
+    // After any other error `MoveBody` may have committed, so they may hold the object's data.
     if (!hasCode(error, 'PRECONDITION_FAILED')) throw error;
   }
 }

@@ -5,7 +5,7 @@ import type { CuratorContext } from '../curator-context';
 
 const PAGE_VERSIONS = 500;
 const COMMANDS_IN_PARALLEL = 32;
-/** Avoids a busy loop on restores that are due by our clock, but not yet by the index group's. */
+/** Avoids a busy loop when a RestoreObject is due by our clock, but not by the index group's. */
 const PAGE_PAUSE_MS = 50;
 
 /** Completes archive restores whose delay has passed, and expires restored copies (S-8). */

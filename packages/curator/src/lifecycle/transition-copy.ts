@@ -14,8 +14,8 @@ import {
 import type { CuratorContext } from '../curator-context';
 
 /**
- * Writes and verifies a version's copy for another storage class or access tier. Returns null when
- * its data already has the target layout. Inline data stays in the metadata.
+ * Writes and verifies a copy of a version's data for another storage class or Intelligent-Tiering
+ * tier. Returns null if the data can stay as it is.
  *
  * @throws StoreError PRECONDITION_FAILED when the version is gone; the errors of `rewriteBody`
  */

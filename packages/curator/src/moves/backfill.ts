@@ -23,9 +23,9 @@ const REBUILDS_IN_PARALLEL = 8;
  * copied, or rebuilt if the old disk is unreadable. The group switches disks only after a complete
  * scan has verified every shard on the target (R3). Returns the number of shards still missing.
  *
- * A placement group with a failed disk does not wait for an unavailable index group. All blobs of
- * that index group count as referenced, and `settleDeferredFences` later finds any that it commits
- * during the move.
+ * If a disk has failed, the move is urgent, and proceeds even while an index group (a metadata
+ * partition) is unreachable. All blobs of that partition are then assumed to be referenced. It may
+ * also commit new blobs that the move misses; `settleDeferredFences` finds those later.
  *
  * @throws StoreError UNAVAILABLE when too few disks are readable to list all of the group's blobs
  */
@@ -106,7 +106,8 @@ async function backfillPage(
       // the copy, and reconstructs the shard if the copy failed.
       const from = present.has(slot) ? (group.slots[slot] ?? null) : null;
       if (from !== null) await copyShard(context, shape, { from, target });
-      // A lost blob cannot be rebuilt. Its shard was still copied, in case the others come back.
+      // A blob with fewer than k shards left cannot be rebuilt, so count it as done. The copy above
+      // preserves this shard in case the others come back.
       if (lost.has(blob.blobId)) return true;
       return (await rebuildShards(context, shape, group, [target])).has(slot);
     } catch (error) {

@@ -17,7 +17,7 @@ import { moveBlobsOut } from './empty-groups';
 
 /** Retry delay for a placement group whose conversion to a new erasure profile is incomplete. */
 const RETRY_MS = 60_000;
-/** Rescan interval of a placement group emptied by a profile change: uploads may commit late. */
+/** How often an emptied placement group is rescanned for blobs whose uploads committed late. */
 const RECHECK_MS = 3_600_000;
 
 /**
@@ -73,8 +73,9 @@ export class Conversion {
   }
 
   /**
-   * Returns the range of blob creation times to list. If a placement group was fully re-encoded, it
-   * covers only blobs that are young enough to have been committed since then.
+   * Returns the range of blob creation times to search for blobs to re-encode. Once a placement
+   * group has been fully re-encoded, only uploads that committed later can remain. Those began at
+   * most `sealedAgeMinMs` before that point, so older blobs are skipped.
    */
   #spanOf({ settings }: CuratorContext, { pgId, isConverted }: PlacementGroup): BlobSpan {
     const clearedMs = isConverted === true ? (this.#clearedMs.get(pgId) ?? 0) : 0;

@@ -1,7 +1,8 @@
 /**
- * Moving shards to a new disk (a backfill) fences off writers with an outdated cluster map: each
- * index group must reject their commits. A leaderless index group may be skipped, and could then
- * commit blobs that the new disk lacks. This module fences it later, and finds the missing shards.
+ * When shards move to a new disk, each index group (a Raft group of the object index) is fenced:
+ * told to reject commits from writers that still use the old disk. The move may finish without
+ * fencing an index group that has no leader. That group could then commit blobs that the new disk
+ * lacks. This module fences it later, and finds the missing shards.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentKind } from '@azimuth/records';
@@ -11,12 +12,12 @@ import type { CuratorContext } from '../curator-context';
 import { findMissingShards } from '../repair/find-missing-shards';
 import { fenceLateWriters } from '../shards/fence-group';
 
-/** By `pgId`, the cluster map version at the end of a backfill whose stale writers are unfenced. */
+/** By `pgId`, the map version of a shard move whose old disk may still get committed writes. */
 const DEFERRED_FENCE: DocumentKind<number> = 'deferred-fence';
 
 /**
- * Records that some index groups have yet to be told to reject writes that used this placement
- * group's old disks. Call before the backfill finishes, so that a crash cannot lose this task.
+ * Durably notes a task for later: tell the index groups that are now unreachable to reject writes
+ * made to this placement group's old disks. Call before the backfill ends, or a crash may lose it.
  */
 export async function deferFence(context: CuratorContext, pgId: number): Promise<void> {
   const { version } = context.view.map();
@@ -24,8 +25,8 @@ export async function deferFence(context: CuratorContext, pgId: number): Promise
 }
 
 /**
- * Blocks writers with a stale cluster map from backfilled placement groups, and then looks for
- * missing shards. This catches up on backfills that skipped it because an index group was down.
+ * Completes backfills that ended while an index group was down: makes all index groups reject
+ * writes that used the placement group's old disks, then looks for shards that the new disks lack.
  *
  * @throws StoreError if an index group is still down
  */

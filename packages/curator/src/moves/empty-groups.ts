@@ -41,7 +41,7 @@ interface Departure {
   readonly retries: RetrySchedule;
   /** Checked before each page of blobs. True stops the evacuation for now. */
   readonly mustWait?: () => boolean;
-  /** True for a disk that must get no copy. */
+  /** True for a disk that blobs must not be moved to. */
   readonly isAvoided?: (diskId: DiskId) => boolean;
 }
 
@@ -54,7 +54,7 @@ async function emptyGroup(
   if (group.interim !== undefined) await confirmEmptied(context, group, departure.retries);
 }
 
-/** Moves a placement group's blobs to other groups. Returns nonzero if live blobs may be left. */
+/** Moves a placement group's blobs to other groups. Returns 0 if no live blob is left. */
 export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,
@@ -63,7 +63,7 @@ export async function moveBlobsOut(
 ): Promise<number> {
   const outcomes = new Map<Outcome, number>();
   for await (const page of listGroup(context, group, departure.readable, span)) {
-    // This loop can take hours, so another curator may own the placement group by now.
+    // This loop can take hours, so stop if another curator took over or the caller wants a pause.
     if (!ownsGroup(context, group) || departure.mustWait?.() === true) return page.length;
     for (const outcome of await emptyPage(context, group, page, departure))
       addTo(outcomes, outcome);
@@ -77,8 +77,8 @@ export async function moveBlobsOut(
 type Outcome = 'moved' | 'unreferenced' | 'left';
 
 /**
- * Marks `group` as emptied once it has no live blobs. It dates from when the cluster had only one
- * zone, so it limits the cluster's fault tolerance until it has this mark.
+ * Marks `group`, created when the cluster had only one zone, as emptied once it has no live blobs.
+ * Until then, the cluster counts as having data that would not survive the loss of that zone.
  */
 async function confirmEmptied(
   context: CuratorContext,

@@ -21,7 +21,7 @@ export async function confirmDrainedDisks(context: CuratorContext): Promise<void
   }
 }
 
-/** The readable draining disks that hold no shard slot and are not yet confirmed as drained. */
+/** The readable draining disks that no placement group uses, but are not yet marked as drained. */
 function vacatedDisks(map: ClusterMap): readonly DiskEntry[] {
   const used = new Set([...map.groups.values()].flatMap((group) => disksOfGroup(group)));
   return [...map.disks.values()].filter(
@@ -44,7 +44,10 @@ async function isDrained(context: CuratorContext, diskId: DiskId): Promise<boole
   return unverified === 0;
 }
 
-/** Counts the listed blobs that may still need this disk. Also restores misplaced shards. */
+/**
+ * Counts the blobs in `page` that still prevent the removal of this disk. First copies any of their
+ * shards that are missing on the disks to which they are now assigned.
+ */
 async function countUnverified(
   context: CuratorContext,
   group: PlacementGroup,
@@ -54,12 +57,12 @@ async function countUnverified(
   const { leavingAgeMinMs } = context.settings;
   const isYoung = (blobId: string): boolean => {
     const createdMs = createdMsOfBlob(blobId);
-    // Young blobs delay the disk's removal, so do not count one that is dated far in the future.
+    // A blob dated far in the future would otherwise block the disk's removal until that date.
     if (createdMs > context.leaderNowMs() + BLOB_SKEW_MS) return false;
     return context.trustedNowMs() - createdMs < leavingAgeMinMs;
   };
   const unreferenced = page.filter(({ blob }) => isUnreferenced(resolved, blob.blobId));
-  // A running write may still commit a blob that nothing references yet.
+  // A recent unreferenced blob still needs this disk, as its upload may yet commit.
   const young = unreferenced.filter(({ blob }) => isYoung(blob.blobId));
   const referenced = page.filter(({ blob }) => !isUnreferenced(resolved, blob.blobId));
   const unverified = referenced.filter(({ blob: { blobId }, found }) =>

@@ -9,7 +9,7 @@ import type { RetrySchedule } from '../schedules/retry-schedule';
 import { moveBlob, targetGroup } from '../shards/move-blob';
 
 const COPIES_IN_PARALLEL = 8;
-/** Pause after a page of blobs of which none could move, to limit load in a long zone outage. */
+/** Pause after a page of blobs of which none can regain full redundancy yet, to limit load. */
 const FRUITLESS_PAGE_PAUSE_MS = 200;
 
 /** Moves blobs written with reduced redundancy during an outage into normal placement groups. */

@@ -12,8 +12,8 @@ import { disksOfGroup, readableDisks } from '../shards/group-listing';
 import { reportUnlistedBlobs } from './unlisted-blobs';
 
 /**
- * Interval between attempts to remove a placement group that is closed to writes, as a fraction of
- * the wait before the first attempt. It limits the load when thousands of groups await removal.
+ * A placement group must be closed to writes for a minimum time before it is removed. Removal is
+ * then retried at this fraction of that time, to limit the load when thousands are waiting.
  */
 const RECHECK_SHARE = 1 / 100;
 
@@ -36,8 +36,8 @@ export class SealedGroups {
     const { sealedAgeMinMs, leavingAgeMinMs } = context.settings;
     return [...groups.values()].filter((group) => {
       if (group.backfill !== null || !isRemovable(map, group)) return false;
-      // Wait for in-flight writes to commit. A one-zone placement group needs less time: a gateway
-      // stops acknowledging writes to it as soon as it learns that the group is being emptied.
+      // Wait for in-flight writes to commit. A placement group confined to one `zone` gets the
+      // shorter wait, as gateways stop acknowledging writes to it once they see it being emptied.
       const ageMinMs = group.zone === undefined ? sealedAgeMinMs : leavingAgeMinMs;
       const entry = getOrAdd(this.#due, group.pgId, () => ({ group, dueMs: nowMs + ageMinMs }));
       if (nowMs <= entry.dueMs) return false;
@@ -70,9 +70,10 @@ export async function retireGroups(context: CuratorContext, sealed: SealedGroups
 
 /**
  * True if the placement group has no shards left. Normally all its disks must be readable, since an
- * unreachable one may return with shards. But a group confined to one zone may have no spare for a
- * dead disk, so up to k (its data shard count) may be permanently lost. That is safe: in a group of
- * several disks, every acknowledged blob is on more than k of them, so a readable one lists it.
+ * unreachable one may return with shards. But a group confined to one zone may have no spare to
+ * replace a dead disk, so up to k permanently lost disks are ignored (k = data shards per blob).
+ * That is safe: in a group of several disks, every acknowledged blob is on more than k of them, so
+ * a readable one lists it.
  */
 async function isEmpty(context: CuratorContext, group: PlacementGroup): Promise<boolean> {
   const map = context.view.map();

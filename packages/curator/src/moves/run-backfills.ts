@@ -8,7 +8,7 @@ import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
-/** Maximum concurrent backfills. Half are for failed disks: enough to rebuild one all at once. */
+/** Maximum concurrent backfills: enough for all placement groups of a failed disk. */
 export const BACKFILL_CONCURRENCY = 160;
 /** Maximum concurrent non-urgent backfills. Their data passes through the curator's memory. */
 const COPIES_IN_PARALLEL = 8;
@@ -19,12 +19,12 @@ interface Failure extends Pick<StuckMove, 'blobs'> {
   readonly attempts: number;
 }
 
-/** The documents in which other curators tell the leader about backfills that keep failing. */
+/** The type of metadata record in which curators report backfills that keep failing. */
 const STUCK_MOVE: DocumentKind<Failure> = 'stuck-move';
 
 /**
- * Runs backfills. One that keeps failing, for example because a blob has too few shards left, is
- * marked as stuck. A separate job retries it, and the planner starts other moves instead.
+ * Runs backfills, which move a placement group's shards to a new disk. One that keeps failing is
+ * marked as stuck and retried by a separate job, so that other moves can start.
  */
 export class Backfills {
   /** Consecutive failures of each backfill, by `idOf`. */
@@ -42,8 +42,8 @@ export class Backfills {
   }
 
   /**
-   * Returns one job partition per runnable backfill. They run independently: a backfill takes
-   * hours, and the rebuild of a disk that is lost meanwhile must not wait for it.
+   * Returns one task per runnable backfill. They run independently: a backfill takes hours, and the
+   * rebuild of a disk that is lost meanwhile must not wait for it.
    */
   due(context: CuratorContext): readonly Partition[] {
     const map = context.view.map();
@@ -54,7 +54,8 @@ export class Backfills {
     const fresh = groups.filter((group) => !stuck.has(group.pgId) && ownsGroup(context, group));
     const isOut = (diskId = ''): boolean => hasFailed(map, diskId);
     const isUrgent = ({ slots, backfill }: PlacementGroup) => isOut(slots[backfill?.slot ?? 0]);
-    // Prefer placement groups with a failed disk: its rebuild must wait for their current backfill.
+    // A placement group runs one backfill at a time, so a non-urgent one can block the rebuild of a
+    // failed disk in the same group. Run such backfills first.
     const isInTheWay = ({ slots }: PlacementGroup) => Number(slots.some(isOut));
     const others = fresh
       .filter((group) => !isUrgent(group))

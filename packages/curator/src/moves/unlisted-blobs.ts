@@ -39,7 +39,8 @@ export async function reportUnlistedBlobs(
 
 /**
  * True if listing a placement group's disks may miss blobs, so that the metadata must be scanned
- * instead: the group has a single disk, or all its readable disks have had an I/O error.
+ * instead. That is so if all its readable disks have had an I/O error, or if it has only one disk,
+ * since no other disk then lists a blob which that one lost.
  */
 function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
   const readable = readableDisks(map, slots);

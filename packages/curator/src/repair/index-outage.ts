@@ -1,8 +1,8 @@
 import type { GroupCheck } from '@azimuth/records';
 
 /**
- * The index groups (metadata partitions) that are unavailable, and the placement group checks that
- * they block. Those checks are not retried until the set of unavailable groups changes.
+ * The unavailable index groups (metadata partitions), and the placement group consistency checks
+ * that need them. Those checks are not retried until the set of unavailable index groups changes.
  */
 export class IndexOutage {
   readonly groups: readonly string[];

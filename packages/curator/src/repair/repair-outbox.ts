@@ -22,8 +22,8 @@ const RETRIES_ENTRIES = 50;
 /** How often the repair queues are reread, because more urgent entries may have arrived. */
 const ROUND_MS = 30_000;
 /**
- * Each repair round first reads the whole backlog. It may then repair for at least this long per
- * entry read, about ten times the cost of the read, so that rereading never dominates.
+ * Minimum time budget of a repair round, per backlog entry. Each round rereads the whole backlog,
+ * at about a tenth of this per entry, so most of the time is left for repairing.
  */
 const ROUND_MS_PER_ENTRY = 0.2;
 const REST_MS_MIN = 1_000;
@@ -36,7 +36,7 @@ interface QueuedEntry extends OutboxEntry {
 /**
  * Rebuilds the shards in all repair queues, most endangered blobs first. A blob leaves its queue
  * only when all its queued shards are verified on their assigned disks (R3). Shards on unreachable
- * disks wait, and repairs that failed before are limited so that they cannot starve new ones.
+ * disks wait. Retries of failed repairs alternate with new repairs, so as not to starve them.
  */
 export async function repairOutbox(
   context: CuratorContext,
@@ -59,7 +59,8 @@ export async function repairOutbox(
       if (clock.monotonicMs() > endMs) return;
     }
   }
-  // Most remaining repairs wait for a disk that is down, so sleep until the cluster map changes.
+  // Most remaining repairs wait for a disk that is down. Rereading them is costly, so sleep out
+  // this round's time budget (until `paidMs`), unless the cluster map changes.
   const restMs = Math.min(paidMs - clock.monotonicMs(), REST_MS_MAX);
   if (restMs >= REST_MS_MIN && fresh.droppedLevel === null && view.map().version === version)
     await view.waitForChange(restMs, signal);
@@ -107,7 +108,7 @@ export async function readRepairs(
   return { fresh, failed, entries, responded };
 }
 
-/** Rereads repairs that did not fit in memory, for blobs that survive ≤ `level` node losses. */
+/** Reads queued repairs that did not fit in memory, if the blob survives ≤ `level` node losses. */
 async function* overflow(
   context: CuratorContext,
   indexGroups: readonly string[],
@@ -159,8 +160,9 @@ async function repairChunk(
 }
 
 /**
- * True if a shard to repair has a writable disk now. Also true if its placement group is being
- * emptied: the repair may be obsolete, and must leave the queue before the group can be removed.
+ * True if a queued repair is worth trying: one of its shards has a writable disk, or its placement
+ * group is being evacuated. In the second case the blob may have moved already, and the obsolete
+ * repair must be dequeued before the group can be removed.
  */
 function canProgress(map: ClusterMap, entry: OutboxEntry): boolean {
   const group = map.groups.get(entry.blob.pgId);

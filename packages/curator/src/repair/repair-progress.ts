@@ -30,7 +30,7 @@ export class RepairBacklog {
  */
 export class RepairProgress {
   #backlog: RepairBacklog | null = null;
-  /** What the last scan of the repair queues found, even if some of them were unreachable. */
+  /** The pending repairs that the last scan found. Incomplete if an index group was unreachable. */
   #scanned: RepairBacklog | null = null;
   #indexOutage = new IndexOutage([]);
   /** What the running scan of the repair queues has found so far. */
@@ -45,12 +45,11 @@ export class RepairProgress {
     return this.#isRestored;
   }
 
-  /** True once the repair backlog and the unverified placement groups have both been read. */
   get isKnown(): boolean {
     return this.#backlog !== null && this.#unverified !== null;
   }
 
-  /** The backlog of the last complete outbox scan, or null before the first. */
+  /** The work found by the last complete scan of the repair queues; null before the first. */
   get backlog(): RepairBacklog | null {
     return this.#backlog;
   }
@@ -84,8 +83,8 @@ export class RepairProgress {
   }
 
   /**
-   * Resets future timestamps of the shard verification run after a backward clock step. A request
-   * counts as served by any run that started after it, so a finished run gets start time 0.
+   * Resets future timestamps of the shard verification run after a backward clock step. A finished
+   * run gets start time 0, so that no request to verify shards looks as if that run had served it.
    */
   clampVerification(nowMs: number): void {
     const { startedMs = 0, finishedMs = null } = this.#verification ?? {};
@@ -104,7 +103,7 @@ export class RepairProgress {
     return this.#nextBacklog;
   }
 
-  /** Stores a scan's result. `this.backlog` changes only if no index group was `unavailable`. */
+  /** Stores the repair work found. If index groups were `unavailable`, `this.backlog` stays. */
   setBacklog(backlog: RepairBacklog, unavailable: readonly string[] = []): void {
     this.#scanned = backlog;
     if (unavailable.length === 0) this.#backlog = backlog;
@@ -123,7 +122,10 @@ export class RepairProgress {
     this.#rebuiltBytes += bytes;
   }
 
-  /** Records the start of a shard verification run, or resumes one begun since `requestedMs`. */
+  /**
+   * Starts tracking a verification of `groups` placement groups, which was requested at
+   * `requestedMs`. If an unfinished run began after that request, continues its counts instead.
+   */
   beginVerification(groups: number, nowMs: number, requestedMs: number): void {
     const last = this.#verification;
     if (last?.finishedMs === null && last.startedMs >= requestedMs) {
@@ -131,7 +133,8 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // Our clock may lag, and a verification dated before its request would not count for it.
+      // Our clock may lag. A run dated before `requestedMs` would leave the request looking
+      // unserved.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,

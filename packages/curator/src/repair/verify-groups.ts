@@ -39,7 +39,7 @@ export async function verifyGroups(context: CuratorContext): Promise<void> {
   const { checks, verificationRequestedMs } = await readUnverified(context);
   const ready = checks.filter(({ kind, pgId }) => kind === 'verify' && isReady(context, pgId));
   const wanted = ready.filter((check) => !progress.indexOutage.isDeferred(check));
-  // A verification interrupted after its last placement group must still be marked finished.
+  // True if an earlier run checked every placement group, but stopped before recording its end.
   const isCutOff = progress.verification?.finishedMs === null && checks.length === 0;
   if (wanted.length === 0 && !isCutOff) return;
   progress.beginVerification(ready.length, startMs, verificationRequestedMs);
@@ -86,7 +86,8 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   const span = { ...ALL_BLOBS, fromMs: pass.fromMs };
   const newestMs = (): number => context.leaderNowMs() + GATEWAY_SKEW_MS;
   const untilMs = newestMs();
-  // Skip blobs created during this scan, so that it ends, but not those dated in the future.
+  // Skip blobs created during this scan, so that it ends. A blob dated in the future got its time
+  // from a wrong clock and may be old, so include it.
   const isCovered = (createdMs: number): boolean => createdMs < untilMs || createdMs > newestMs();
   let { fromMs } = span;
   let isIntact = true;
@@ -113,7 +114,7 @@ async function verifyGroup(context: CuratorContext, pass: CheckPass): Promise<vo
   else await pass.interrupt(fromMs);
 }
 
-/** Queues shards that the disks already found corrupt, such as at startup. Returns the count. */
+/** Queues repairs for the group's shards that its disks already know are corrupt. Counts them. */
 async function reportKnownCorruption(
   context: CuratorContext,
   { group, skips }: CheckPass,

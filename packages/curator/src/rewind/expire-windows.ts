@@ -5,7 +5,7 @@ import { windowMsOf } from '@azimuth/s3-protocol';
 import { forEachIndexGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 
-/** Purge commands sent for one bucket before the next gets a turn, so that none starves. */
+/** Commands that purge one bucket's deleted versions before the next bucket gets a turn. */
 const COMMANDS_PER_BUCKET = 20;
 
 /**
@@ -71,7 +71,7 @@ async function expireBucket(
   bucketId: string,
 ): Promise<boolean> {
   const { metadata, throttle, signal } = context;
-  // Reread how long this bucket keeps deleted versions, which may have changed during this run.
+  // Fetch how long the bucket keeps deleted versions from the leader: a cached value may be stale.
   const [windowMs] = await metadata.queryRoot(
     'GetRecoveryWindows',
     { bucketIds: [bucketId] },
@@ -86,7 +86,7 @@ async function expireBucket(
       () => metadata.index(group, 'ExpireVersions', { bucketId, windowMs, versions }, { signal }),
       signal,
     );
-    // The versions are due by our clock, but not yet by the Raft group's. Retry on the next run.
+    // By the Raft group's clock, these versions have not expired yet. Retry on the next run.
     if (expired.versions === 0) return false;
   }
   return true;

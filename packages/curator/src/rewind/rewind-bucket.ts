@@ -18,7 +18,7 @@ type Args = IndexCommands['RewindKeys']['args'];
  *
  * X1 Each change is a compare-and-set, and is recorded on its key. So a curator that takes over can
  *    repeat a page of keys without rewinding or counting a key twice.
- * X2 Progress is counted only when the whole page is applied. After a conflict it is replanned.
+ * X2 A page counts only once fully applied. If a compare-and-set fails, the page is planned again.
  */
 export async function rewindBucket(
   context: CuratorContext,

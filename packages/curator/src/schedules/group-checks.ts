@@ -9,7 +9,7 @@ import type { IndexOutage } from '../repair/index-outage';
 /** Checkpoint interval of a placement group check: the most work that a new curator repeats. */
 const SAVE_INTERVAL_MS = 10_000;
 
-/** One scan of a placement group, such as for orphans. It checkpoints to the root Raft group. */
+/** One consistency check of a placement group. It saves its progress in the root Raft group. */
 export class CheckPass {
   readonly group: PlacementGroup;
   readonly #context: CuratorContext;
@@ -30,17 +30,17 @@ export class CheckPass {
     return this.#check.kind;
   }
 
-  /** This check covers the blobs created from this time on. */
+  /** The blob creation time at which the placement group's consistency check resumes. */
   get fromMs(): number {
     return this.#check.fromMs;
   }
 
-  /** True once this check has skipped a blob. It then saves no progress, so it will be repeated. */
+  /** True once a blob was skipped. No more progress is then saved, so a later run covers it. */
   get isPartial(): boolean {
     return this.#isPartial;
   }
 
-  /** True if the blob's index group is down. The blob is skipped, and the check is incomplete. */
+  /** True if the blob must be skipped as its metadata is unavailable. That sets `isPartial`. */
   readonly skips = (blobId: string): boolean => {
     const isSkipped = this.#outage.groups.includes(indexGroupOfBlob(this.#context, blobId));
     this.#isPartial ||= isSkipped;
@@ -58,7 +58,7 @@ export class CheckPass {
     return this.#save({ ...this.#check, fromMs });
   }
 
-  /** Saves this placement group check as done. Its next run starts at blobs created at `fromMs`. */
+  /** Marks this shard scan as done. The next one covers blobs created at or after `fromMs`. */
   finish(fromMs = 0): Promise<void> {
     return this.#save({ ...this.#check, fromMs, doneMs: Math.floor(this.#context.leaderNowMs()) });
   }
@@ -71,7 +71,7 @@ export class CheckPass {
   }
 }
 
-/** Lists the placement groups' checks for missing or corrupt shards that are due. */
+/** Lists which placement groups are due for a background check of one of these `kinds`. */
 export function dueChecks(
   context: CuratorContext,
   kinds: readonly CheckKind[],
@@ -82,8 +82,8 @@ export function dueChecks(
 }
 
 /**
- * Runs consistency checks of placement groups, and throws any failure only after trying all. A
- * check stays due if it needs a newer cluster map than ours, or is requested again while it runs.
+ * Runs consistency checks of placement groups, and throws any failure only after trying all. Checks
+ * that need a newer cluster map than ours, or are requested again meanwhile, run again later.
  */
 export async function runChecks(
   context: CuratorContext,

@@ -17,7 +17,7 @@ export class RetrySchedule {
     return (this.#dueMs.get(id) ?? Number.NEGATIVE_INFINITY) <= this.#clock.monotonicMs();
   }
 
-  /** True if an earlier attempt is known to have failed. */
+  /** True if `postpone` has scheduled a retry for `id`, whether or not it is due yet. */
   isPostponed(id: string): boolean {
     return this.#dueMs.has(id);
   }

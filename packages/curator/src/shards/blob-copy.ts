@@ -8,10 +8,10 @@ import { addressOf, attributesOf, decodeWindows, WINDOW_BYTES, withSources } fro
 import type { BlobShape } from './blob-shards';
 
 /**
- * Copies the blob `source` to `copy`, with the profile of the copy. Resolves when all shards of the
- * copy are durable. The copy needs all its shards, because it replaces the source.
+ * Re-encodes the blob `source` as `copy`, which may have another k+m. Resolves only when all shards
+ * of the copy are durable, because the copy will replace the source.
  *
- * @throws StoreError TOO_FEW_SHARDS, UNAVAILABLE (a slot of the new group is unreachable),
+ * @throws StoreError TOO_FEW_SHARDS, UNAVAILABLE (a disk of `copy.group` is unreachable),
  *   OVERLOADED, and errors of storage nodes. After an error, nothing references the copy and the
  *   source is unchanged.
  */

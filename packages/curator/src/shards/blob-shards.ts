@@ -59,7 +59,7 @@ export async function readRange(
   return bytes.subarray(range.from - from, range.to - from);
 }
 
-/** Counts bytes that pass through this curator. */
+/** Adds bytes that this curator sent or received to the zone-to-zone traffic metric. */
 export function countZoneBytes(
   { metrics }: CuratorContext,
   fromZone: string,

@@ -30,7 +30,7 @@ export function chooseSources(
     choice.isSuspect(source.diskId) ? 1 : 0,
     source.node.zone === zone ? 0 : 1,
     -(perZone.get(source.node.zone) ?? 0),
-    // Keeps the shards of one zone together if several zones have equally many.
+    // Break ties by zone, so that the sources come from as few zones as possible.
     map.settings.zones.indexOf(source.node.zone),
     source.shardIndex,
   ];

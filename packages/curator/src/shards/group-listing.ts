@@ -9,7 +9,7 @@ import type { CuratorContext } from '../curator-context';
 import type { BlobShape } from './blob-shards';
 
 const LIST_PAGE_SHARDS = 500;
-/** First page size when listing the shards of a time span. It doubles with each page. */
+/** First page size when listing only shards created before some time. It doubles with each page. */
 const FIRST_PAGE_SHARDS = 8;
 
 /** The blobs that were created in [fromMs, untilMs). */
@@ -43,9 +43,9 @@ export function readableDisks(map: ClusterMap, diskIds: readonly DiskId[]): read
 }
 
 /**
- * True if listing the readable disks finds every blob that still has k shards, so that moving
- * `slot` to another disk overlooks none. That holds while fewer than k of the group's disks,
- * including that of `slot`, are unreachable. Permanently lost disks do not count.
+ * True if listing the readable disks finds every blob that still has k shards, so that moving the
+ * group's shard position `slot` to another disk overlooks none. That holds while fewer than k of
+ * the group's disks, including that of `slot`, are unreachable but not permanently lost.
  *
  * Also true if only the disk of `slot` is unreachable, as waiting for other disks cannot help. If
  * that disk returns later, its shards are moved to the slot's new disk.

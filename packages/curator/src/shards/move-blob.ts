@@ -9,11 +9,10 @@ import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**
- * Chooses a fully writable placement group to move a blob to, or null. The group must have the
- * redundancy configured for the blob's size, unless the blob was written while the cluster had only
- * one zone.
+ * Chooses a fully writable placement group to move a blob to, or null. A group with reduced
+ * redundancy qualifies only if the blob was written while the cluster had a single zone.
  *
- * @param oneZoneFrom prefers one-zone groups (erasure-coded or replicated), first in this zone
+ * @param oneZoneFrom if set, prefer groups that lie within a single zone, ideally this one
  * @param isAvoided true for a disk that must get no shard
  */
 export function targetGroup(
@@ -43,11 +42,11 @@ function kindOfBlob({ settings }: ClusterMap, { sizeBytes }: BlobRef): GroupKind
 
 /**
  * Moves a blob into another placement group. First all shards of the copy become durable, then one
- * compare-and-set in `indexGroup` replaces the blob in its manifest. Only that commit turns the old
- * blob into garbage. If the outcome of the commit is unknown, nothing is deleted here: the copy is
- * either referenced, or an orphan that the collector deletes.
+ * compare-and-set in `indexGroup` points the object's metadata at the copy. Only that commit turns
+ * the old blob into garbage. If its outcome is unknown, nothing is deleted here: the copy is either
+ * referenced, or an orphan that garbage collection deletes.
  *
- * @param group null while no placement group can take the blob
+ * @param group the destination; null while no placement group can take the blob
  * @returns whether this call replaced the blob.
  * @throws StoreError UNAVAILABLE if `group` is null
  */
@@ -60,7 +59,7 @@ export async function moveBlob(
   const oldGroup = context.view.map().groups.get(old.pgId);
   if (oldGroup === undefined || group === null)
     throw new StoreError('UNAVAILABLE', { reason: 'no group to copy between' });
-  // The copy has the same bytes, so all other fields stay valid, even those unknown to this build.
+  // The bytes do not change, so fields copied from `old` stay valid, even a newer release's.
   const blob: BlobRef = {
     ...old,
     blobId: newBlobId(indexSlotOfBlob(old.blobId), context.leaderNowMs(), context.random),

@@ -6,7 +6,7 @@ interface Sample {
   readonly bytes: number;
 }
 
-/** The shard rebuild rate, averaged from the first progress within the last minute until now. */
+/** The average shard rebuild rate over the last minute, not counting leading idle time. */
 export class RebuildRate {
   #samples: readonly Sample[] = [];
 

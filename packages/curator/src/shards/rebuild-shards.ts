@@ -51,7 +51,7 @@ export async function rebuildShards(
     if (address === null) continue;
     const verdict = await verdictOf(context, address);
     if (verdict === 'intact') proven.add(shardIndex);
-    // Do not delete a corrupt shard first: the write replaces it.
+    // Rebuild a missing or corrupt shard. The write replaces a corrupt one, so do not delete it.
     else if (verdict !== 'unknown') addresses.push(address);
   }
   const failures: unknown[] = [];
@@ -70,7 +70,7 @@ export async function rebuildShards(
     proven.add(address.shardIndex);
     context.metrics.shardsRebuilt.inc();
     context.metrics.bytesRebuilt.inc(attributesOf(blob).shardSizeBytes);
-    // Estimate the cluster's total: assume that each curator rebuilds as many bytes as this one.
+    // For the cluster-wide repair rate, assume that each curator rebuilds as much as this one.
     context.progress.rebuilt(attributesOf(blob).shardSizeBytes * context.share.memberCount());
   }
   if (failures.length > 0) throw failures[0];
@@ -104,7 +104,8 @@ async function rebuildOne(context: CuratorContext, rebuild: Rebuild): Promise<vo
 }
 
 /**
- * Has the target's storage node rebuild the shard, and replaces source shards that fail.
+ * Has the storage node that will hold the shard rebuild it. If one of the source shards cannot be
+ * read, retries with other sources.
  *
  * @throws StoreError TOO_FEW_SHARDS when fewer than k sources remain, and errors of the node.
  */

@@ -32,7 +32,7 @@ export async function recheckLost(
   return lost;
 }
 
-/** True if the blob must move, because its placement group is being evacuated. */
+/** True if the blob is still in a placement group that is being evacuated. */
 function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);

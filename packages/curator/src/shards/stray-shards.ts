@@ -20,7 +20,7 @@ export interface DiskPage {
   readonly page: readonly ListedBlob[];
 }
 
-/** What is known about a page of stray shards: those on a disk that does not own their slot. */
+/** What is known about a batch of shards that were found on a disk where they do not belong. */
 export interface StrayPage {
   readonly resolved: ReadonlyMap<string, Resolution>;
   /** By `shardKey`, the result of verifying each shard on the disk where it belongs. */
@@ -43,7 +43,7 @@ export async function restoreMisplacedShards(
   return { resolved, slotVerdicts };
 }
 
-/** Verifies shards on their assigned disks, if readable. Returns the verdicts by `shardKey`. */
+/** Checks if each shard is intact on its assigned disk, by `shardKey`. Skips unreadable disks. */
 async function verifyOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,

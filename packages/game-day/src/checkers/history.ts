@@ -22,18 +22,17 @@ export interface ListObservation {
 
 export interface HistoryVerdict {
   readonly operations: number;
-  /** Number of operations whose Raft log position is known, so they are checked in log order. */
+  /** Number of operations whose position in the Raft log is known. */
   readonly witnessed: number;
   readonly keys: number;
-  /** The consistency violations found, one sentence each. */
   readonly violations: readonly string[];
   /** Keys whose history could be proven neither linearizable nor in violation. */
   readonly undecidedKeys: readonly string[];
 }
 
 /**
- * Search states after which a key's linearizability search gives up. The key is still checked by
- * replaying its operations in Raft log order.
+ * The most states that a key's linearizability search explores before it gives up. The key is still
+ * checked by replaying its operations in Raft log order.
  */
 const CONFIGURATIONS_MAX = 400_000;
 
@@ -113,7 +112,7 @@ export class History {
     };
   }
 
-  /** Checks that listings have each key that existed throughout, and none absent throughout. */
+  /** Checks each listing against the keys that were present, or absent, the whole time it ran. */
   #checkLists(): string[] {
     const violations: string[] = [];
     for (const list of this.lists) {

@@ -74,7 +74,7 @@ class Search<State, Input, Output> {
   readonly #seen = new Set<string>();
   readonly #isTaken: Uint8Array;
   #returnsLeft = 0;
-  /** All operations with a known outcome below this index are linearized. */
+  /** Below this index of `#operations`, every operation with a known outcome is linearized. */
   #low = 0;
   /** No operation at or above this index is linearized. */
   #high = 0;
@@ -123,7 +123,7 @@ class Search<State, Input, Output> {
     return required(this.#operations[entry.operation], 'operation');
   }
 
-  /** Appends a call to the linearization. Returns false if the search has been there before. */
+  /** Appends a call to the linearization. Returns false if that search state was already seen. */
   #take(call: Entry, after: State): boolean {
     const { operation } = call;
     const saved = { low: this.#low, high: this.#high, unknown: this.#takenUnknown };

@@ -13,7 +13,7 @@ export type VersionOutput =
   /** The request created this version. */
   | { readonly kind: 'made'; readonly versionId: string }
   | { readonly kind: 'done' }
-  /** Both null: the version does not exist. Only `etag` null: the version is a delete marker. */
+  /** A read's result. A null `etag` is a delete marker or, with a null `versionId`, "not found". */
   | {
       readonly kind: 'found';
       readonly etag: string | null;

@@ -2,7 +2,7 @@ import { groupBy } from '@azimuth/common';
 
 import type { HistoryOperation, SequentialModel } from './linearizability';
 
-/** The Raft log position at which a response is valid, as the gateway reports it. */
+/** Where in a Raft log a request took effect, as reported in the gateway's response. */
 export interface LogPosition {
   readonly group: string;
   /** The Raft log index of a command or, for a query, of the last entry applied before it. */
@@ -12,7 +12,8 @@ export interface LogPosition {
 
 export interface WitnessedOperation<Input, Output> extends HistoryOperation<Input, Output> {
   /**
-   * The Raft log position. Absent without a response, or if an earlier attempt may have applied.
+   * Where in the Raft log the operation took effect. Unknown if it got no response, or if it was
+   * retried and an earlier attempt may have been applied.
    */
   readonly position?: LogPosition | null;
 }
@@ -25,7 +26,7 @@ export interface ReplayResult<Operation> {
   readonly failedAt: Operation | null;
 }
 
-/** Limit on a key's operations with unknown Raft log position, as all their orders are tried. */
+/** Most operations per key with unknown Raft log position. The checker tries every permutation. */
 const FLOATING_MAX = 7;
 
 /**
@@ -57,7 +58,8 @@ function misplacedInGroup<Operation extends WitnessedOperation<unknown, unknown>
       returned += 1;
     }
     const point = pointOf(operation);
-    // A command must be later in the log than all that returned before it began. Queries may tie.
+    // An operation must not precede, in the log, one that returned before it began (`latest`). Two
+    // reads may share a log position, but a write (command) needs its own.
     const isCommand = operation.position?.kind === 'command';
     if (latest > point || (isCommand && latest === point)) misplaced.push(operation);
   }
@@ -72,7 +74,7 @@ function pointOf({ position }: WitnessedOperation<unknown, unknown>): number {
 
 interface Configuration<State> {
   readonly state: State;
-  /** Bit set over the operations that reported no Raft log index: 1 if replayed already. */
+  /** Bit i is set if `state` includes the i-th operation whose Raft log position is unknown. */
   readonly happened: number;
 }
 
@@ -124,7 +126,7 @@ class Replay<State, Input, Output> {
     return next.length > 0;
   }
 
-  /** Ends the check. True if some valid order includes every operation that got a response. */
+  /** Ends the check. True if some linearization includes every operation that got a response. */
   end(): boolean {
     const due = this.#returnedBefore(Number.POSITIVE_INFINITY);
     return this.#withFloating(Number.POSITIVE_INFINITY).some(
@@ -140,7 +142,7 @@ class Replay<State, Input, Output> {
     return bits;
   }
 
-  /** The states reachable through operations that began before `at` and have no log position. */
+  /** The states reachable through operations begun before `at` whose Raft index is unknown. */
   #withFloating(at: number): readonly Configuration<State>[] {
     if (this.#floating.length === 0) return this.#configurations;
     const found = new Map<string, Configuration<State>>();

@@ -37,12 +37,12 @@ export interface RegionDocument extends RootCredentials {
   /** The endpoint that serves buckets as websites; absent when it is off. */
   readonly websiteEndpoint?: string;
   readonly gateways: readonly { readonly zone: string; readonly url: string }[];
-  /** True when the cluster was started with `--links`, which some game day scenarios need. */
+  /** True if the network links between nodes can be cut (`--links`). */
   readonly hasLinks: boolean;
   /** True when the links can be slowed, not only cut. */
   readonly canDelayLinks: boolean;
   readonly hasFaults: boolean;
-  /** False when the metadata node and the storage nodes of a zone can only fail together. */
+  /** True if each storage node has its own process, instead of sharing the metadata node's. */
   readonly hasStorageServers: boolean;
   readonly processes: readonly ProcessDocument[];
 }
@@ -55,9 +55,9 @@ export interface ProcessDocument {
   readonly admin: string;
   /** `host:port` where other nodes reach the process; absent for roles that accept no calls. */
   readonly rpc?: string;
-  /** The name for `azimuth dev node`. */
+  /** The name that selects this process in the `azimuth dev node` command. */
   readonly node: string;
-  /** The node's name in `azimuth status`. It is the same for all disks of one server. */
+  /** The node's name in `azimuth status`. Nodes that run in the same server may share it. */
   readonly id: string;
   /** The server's data directory, with `config.json` and `log`. */
   readonly data: string;
@@ -94,7 +94,7 @@ export function readClusterDocument(directory: string): ClusterDocument {
   });
 }
 
-/** Reads `cluster.json`, even if its launcher was killed. @throws StoreError NOT_FOUND */
+/** Reads `cluster.json`, even if the cluster no longer runs. @throws StoreError NOT_FOUND */
 export function readLastDocument(directory: string): ClusterDocument {
   const path = clusterDocumentPath(directory);
   try {

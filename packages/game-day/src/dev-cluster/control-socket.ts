@@ -19,7 +19,7 @@ export type ControlAction = (typeof CONTROL_ACTIONS)[number];
  * response are one line of JSON each.
  */
 export type ControlRequest = {
-  /** Default: the first region. */
+  /** The region to act on. Default: the first one. */
   readonly region?: string | null;
 } & (
   | {

@@ -10,7 +10,7 @@ import { writeAtomically } from './cluster-document';
 import { LOOPBACK } from './dev-layout';
 
 const RENEWED_BEFORE_MS = 30 * 24 * 3_600_000;
-/** The certificate's DNS names. The hostname check of Node.js ignores `*.localhost`. */
+/** The certificate's DNS names. The wildcard helps only non-Node.js clients: Node.js ignores it. */
 const DNS_NAMES = ['localhost', '*.localhost'];
 
 /**

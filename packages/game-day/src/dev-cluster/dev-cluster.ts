@@ -41,7 +41,7 @@ import type { TcpProxy } from './tcp-proxy';
 const LEFTOVER_TIMEOUT_MS = 5_000;
 const LEFTOVER_POLL_MS = 50;
 const ORDER_DELAY_MS = 200;
-/** Disk space that the launcher reserves for the small files that it writes at startup. */
+/** Disk space that `azimuth dev` reserves for the small files that it writes at startup. */
 const RESERVE_BYTES = 1024 * 1024;
 const PORT_FLAGS = {
   httpPort: '--port',
@@ -120,7 +120,7 @@ export class DevCluster {
       this.#reserve.release();
       await this.#removeLeftovers();
       const links = await this.#chooseLinks();
-      // Gateways in network namespaces could not reach a port on the launcher's loopback.
+      // Gateways send fault requests to this loopback port, which a network namespace cannot reach.
       if (links.kind !== 'netns')
         this.#gameDay = await openGameDayPort(this.#options.random, (order) => this.#accept(order));
       for (let i = 0; i < this.#options.regions; i += 1) await this.#prepareRegion(i, links);
@@ -336,8 +336,8 @@ export class DevCluster {
   }
 
   /**
-   * Waits for a killed launcher's processes to exit, and kills those that remain, such as frozen
-   * ones. Two processes must never use the same data directory.
+   * Waits for the processes of this cluster's previous run to exit, and kills them after a timeout.
+   * Two processes must never use the same data directory.
    */
   async #removeLeftovers(): Promise<void> {
     if (!existsSync(clusterDocumentPath(this.#directory))) return;

@@ -118,7 +118,7 @@ export type EndpointPorts = Readonly<{
 
 /** Settings of the gateways, by their names in the configuration. Paths are absolute. */
 export interface DevGatewaySettings {
-  /** PEM files for HTTPS. Without them, the region's own authority issues a certificate. */
+  /** Path of the PEM certificate for HTTPS. If absent, the region's own CA issues one. */
   readonly httpsCertificate?: string | undefined;
   readonly httpsKey?: string | undefined;
   readonly consoleUrl?: string;
@@ -149,11 +149,11 @@ export interface DevRegionPlan extends RootCredentials {
   readonly gateway: DevGatewaySettings;
   readonly endpointPorts: EndpointPorts;
   /**
-   * True when each storage node is a server. Otherwise it is a disk of its zone's server. This is
-   * fixed at the first startup, because a disk cannot move to another server.
+   * True if each disk gets its own server process, false if a zone's disks share one. This is fixed
+   * at the first startup, because a disk cannot move to another server.
    */
   readonly hasStorageServers: boolean;
-  /** Ids of the stateless nodes that get their own process. The others share one per zone. */
+  /** Ids of gateways and other stateless nodes that run in their own process, not their zone's. */
   readonly separated: readonly string[];
   /** The first of the ports that are reserved for a node. */
   readonly portOf: (nodeId: string) => number;

@@ -175,7 +175,7 @@ export class DevProcess {
   }
 }
 
-/** Signals a server and, unless the signal is SIGTERM, its worker processes too. */
+/** Signals a server and its workers. SIGTERM goes only to the server, which then stops them. */
 export function signalServer(pid: number, signal: NodeJS.Signals): void {
   for (const each of [pid, ...(signal === 'SIGTERM' ? [] : childrenOf(pid))]) {
     try {

@@ -65,7 +65,7 @@ export interface DevRegionOptions extends Pick<
     Omit<DevRegionPlan, 'portOf' | 'hostOf' | 'addressMapOf' | 'separated'>;
   /** How link faults are injected: by proxies, by network namespaces, or not at all. */
   readonly links: LinkChoice;
-  /** True gives each stateless node a server of its own. */
+  /** True runs each stateless role, such as a gateway, in a process of its own. */
   readonly separatesRoles: boolean;
   readonly runTool: RunTool;
   readonly reservedPorts: ReadonlySet<number>;
@@ -190,10 +190,10 @@ export class DevRegion {
 
   /**
    * Kills, freezes, thaws or starts zones or nodes. A node named by its id is first moved to its
-   * own process, if possible. Returns all nodes that the action has affected.
+   * own process, if possible; the action `separate` does only that. Returns all affected nodes.
    *
    * @throws StoreError NOT_FOUND for an unknown zone or node; UNAVAILABLE when a process does not
-   *   get ready; INVALID_ARGUMENT if `separate` names a node that must share its process.
+   *   get ready; INVALID_ARGUMENT for `separate` on a node that must share its process.
    */
   async act(
     action: ControlAction,
@@ -217,7 +217,7 @@ export class DevRegion {
     return serversOf(this.#plan, chosen).flatMap(({ nodes }) => namesOf(nodes));
   }
 
-  /** Resolves a zone or node name to nodes. `ZONE-server` means all nodes in that zone's server. */
+  /** Returns the nodes that a name selects. A server's name selects all nodes in that process. */
   #named(scope: 'zone' | 'node', name: string): readonly DevNode[] {
     const named = this.#plan.nodes.filter((node) => {
       if (scope === 'zone') return node.zone === name;
@@ -291,11 +291,11 @@ export class DevRegion {
   }
 
   /**
-   * Adds a node to the region permanently, and starts it. A storage node joins the cluster by itself.
-   * A metadata node waits for `azimuth metadata add` or `replace`.
+   * Adds a node to the region permanently, starts it, and returns its id. A storage node joins the
+   * cluster by itself. A metadata node waits for `azimuth metadata add` or `replace`.
    *
-   * @throws StoreError UNAVAILABLE when the region was started with `--links`, has never been
-   *   ready, or the process does not get ready.
+   * @throws StoreError UNAVAILABLE when the region runs with network fault injection (`--links`) or
+   *   has never been ready, or when the new process does not get ready.
    */
   async addNode(role: AddableRole, zone: string): Promise<readonly string[]> {
     if (this.#links !== null) {
@@ -317,8 +317,8 @@ export class DevRegion {
   }
 
   /**
-   * Stops a node permanently. It never starts again, and its name is never reused. Its directory
-   * and its entries in the cluster remain; the operator must remove those entries.
+   * Stops a node permanently, and returns `[name]`. The name is never reused. The node's directory
+   * remains, and the operator must still remove the node from the cluster's membership.
    *
    * @throws StoreError NOT_FOUND; INVALID_ARGUMENT for a role that cannot be removed.
    */
@@ -346,14 +346,14 @@ export class DevRegion {
         rewriteJson(adminFile, config, 0o600);
       for (const lost of lostDirectories(config)) {
         const args = [main, 'server', 'declare-lost', lost, '--config', child.configFile];
-        // If `declare-lost` fails, the server itself reports at startup that `lost` is missing.
+        // Ignore a failure here: the server will then report the missing directory at startup.
         await promisify(execFile)(process.execPath, args, { env }).catch(() => undefined);
       }
       if (!this.#isStopping) child.start();
     }
   }
 
-  /** Sets network faults. A rule for a metadata or storage node affects all those on its server. */
+  /** Sets network faults. The metadata and storage nodes of one server share their rules. */
   setLinks(rules: readonly ScopedRule[]): Promise<void> {
     const endOf = (scope: string): string => {
       const node = this.#plan.nodes.find(({ nodeId }) => nodeId === scope);

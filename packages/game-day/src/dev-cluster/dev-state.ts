@@ -24,7 +24,7 @@ const STORAGE_NODES_OF_MANY_GROUPS = 9;
 
 /** The state of a region that persists between starts, in `DIR/<region>/region.json`. */
 export interface RegionState extends RootCredentials {
-  /** The cluster id. Set only while the region's directories have the layout of release 1.0. */
+  /** Stored by release 1.0. If set, the region's directories still need upgrading. */
   readonly clusterId?: string | undefined;
   readonly clusterSecret: string;
   /** The key that encrypts the secrets in the metadata, in base64. */
@@ -32,7 +32,7 @@ export interface RegionState extends RootCredentials {
   readonly shape: DevShape;
   /** True when each storage node is its own server, rather than a disk of its zone's server. */
   readonly hasStorageServers: boolean;
-  /** True when the region has been ready once. */
+  /** True once the region has completed its first startup. */
   readonly isFormed: boolean;
   /** Processes added after the region was created, oldest first. */
   readonly added: readonly DevNode[];
@@ -63,7 +63,8 @@ export function openRegionState(
     clusterSecret: random.bytes(32).toString('hex'),
     rootKey: random.bytes(ROOT_KEY_BYTES).toString('base64'),
     shape,
-    // A state file of release 1.0 lacks this flag. That release ran one server per storage node.
+    // If the saved state (`kept`) lacks this flag, it defaults to true: that state is from release
+    // 1.0, which always ran one server per storage node.
     hasStorageServers: kept !== undefined || requested.separatesRoles || needsStorageServers(shape),
     isFormed: false,
     added: [],
@@ -84,8 +85,7 @@ export function nodesOf({ shape, added, removed }: RegionState): readonly DevNod
 /**
  * Adds a node to the region's state, under a name that was never used.
  *
- * @throws StoreError UNAVAILABLE before the region has been ready once, because until then every
- *   node is an initial member.
+ * @throws StoreError UNAVAILABLE until the region has completed its first startup
  */
 export function addRegionNode(
   directory: string,
@@ -113,7 +113,7 @@ export function removeRegionNode(directory: string, nodeId: string): void {
   writeState(directory, { ...state, added, removed: [...state.removed, nodeId] });
 }
 
-/** Records that the region has been ready once. */
+/** Records that the region has completed its first startup. */
 export function markRegionFormed(directory: string): void {
   writeState(directory, { ...readState(directory), isFormed: true, clusterId: undefined });
 }
@@ -153,7 +153,7 @@ function refuseOtherShape(kept: DevShape, requested: Partial<DevShape>): void {
   }
 }
 
-/** The file that release 1.0 wrote for `--config` in the directory of a region. */
+/** Path of the CLI settings file that release 1.0 kept in a development region's `directory`. */
 export function legacyAdminFile(directory: string): string {
   return join(directory, 'admin', 'config.json');
 }

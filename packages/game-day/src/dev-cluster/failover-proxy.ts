@@ -64,7 +64,7 @@ export async function openFailoverProxy(
     const seen = await Promise.all(regions.map((region) => healthOf(region, proxy)));
     if (choice.note(seen)) proxy.cutConnections();
   };
-  // Probe before listening: a failover may have happened before this startup.
+  // Find the active region before accepting clients: a failover may have happened already.
   await check();
   await proxy.listen(address);
   proxy.checkEvery(PROBE_INTERVAL_MS, clock, check);

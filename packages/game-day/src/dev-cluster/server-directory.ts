@@ -16,7 +16,7 @@ interface ServerState {
   readonly cluster: object | null;
 }
 
-/** Reads `server.json`. Returns null when it is missing or corrupt, which the server reports. */
+/** Reads `server.json` in the directory `data`. Returns null when it is missing or corrupt. */
 export function readServerState(data: string): ServerState | null {
   try {
     return JSON.parse(readFileSync(join(data, STATE_FILE), 'utf8')) as ServerState;
@@ -72,7 +72,7 @@ export function adoptNodes(
         join(data, 'data', 'owner.json'),
         JSON.stringify({ clusterId, metadataId: name }),
       );
-      // Symlink rather than rename, because the directory may be a mount point.
+      // The server expects `data/` to be named `metadata/`. Symlink it, as it may be a mount point.
       if (!existsSync(join(data, 'metadata'))) symlinkSync('data', join(data, 'metadata'));
     }
     const replica = isVoter

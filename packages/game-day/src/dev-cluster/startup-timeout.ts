@@ -3,10 +3,7 @@ const NO_PROGRESS_MAX_MS = 120_000;
 /** A startup times out after this long, even if it makes progress. */
 const START_MAX_MS = 600_000;
 
-/**
- * The timeout for starting processes. Startup takes minutes on a busy machine, so progress of any
- * process extends the timeout for all. Pure.
- */
+/** A startup timeout shared by several processes. Progress of any of them extends it. */
 export class StartupTimeout {
   readonly #startedMs: number;
   #changedMs: number;

@@ -54,7 +54,7 @@ export class ObjectRequests {
   /** Copies with If-Match on the source, so the bytes are known even if the response is lost. */
   async copy(session: S3Session, source: KeyInUse, target: KeyInUse): Promise<void> {
     const etag = source.lastEtag;
-    // The copy of a multipart object has another ETag: the MD5 of its bytes.
+    // Do not copy a multipart object (`-` in its ETag): the copy's ETag would differ from `etag`.
     if (etag === null || etag.includes('-') || source.name === target.name) {
       await this.get(session, source.name, 'HEAD', source);
       return;
@@ -66,7 +66,7 @@ export class ObjectRequests {
     const call: S3Call = { method: 'PUT', path: this.#path(target.name), headers };
     const input = { kind: 'put', etag, onlyIfAbsent: false, ifMatch: null } as const;
     await this.#write(session, target, input, call, ({ response, ...times }) => {
-      // The source has changed or no longer exists, so the target was not written.
+      // Return true to record no write if the source has changed (412) or is gone (404).
       if (!isDone(response)) return response.status === 412 || response.status === 404;
       this.#context.history.objects.record(source.name, {
         input: { kind: 'get' },
@@ -78,7 +78,7 @@ export class ObjectRequests {
     });
   }
 
-  /** Runs a complete multipart upload with a single part. */
+  /** Runs a one-part multipart upload. `rival`, if given, races an abort against its completion. */
   async putInParts(session: S3Session, key: KeyInUse, rival: S3Session | null): Promise<void> {
     const path = this.#path(key.name);
     const body = newBody(this.#context.random);

@@ -64,7 +64,7 @@ export class VersionRequests {
     }
   }
 
-  /** Reads one version by id. It must not change until it is deleted. */
+  /** Reads a random known version of the key by its id, and records the result for checking. */
   async getVersion(session: S3Session, key: KeyInUse): Promise<void> {
     const version = this.#anyVersion(key);
     if (version === null) return this.get(session, key.name, key);

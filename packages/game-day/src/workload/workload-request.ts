@@ -22,14 +22,11 @@ export interface TimedResponse {
   readonly returnedAt: number;
 }
 
-/**
- * Body sizes, which determine how a body is stored: mostly inline, some as copies, few as shards.
- */
+/** Object sizes: most fit in the metadata, some are replicated, and a few are erasure-coded. */
 const SIZES_BYTES: readonly number[] = [
   ...[1, 1, 700, 700, 700, 700, 4_096, 4_096, 4_096, 8_192, 8_192, 8_192],
   ...[20_000, 20_000, 131_073, 400_000],
 ];
-/** One in this many bodies has `LARGE_BYTES`. */
 const LARGE_EVERY = 100;
 const LARGE_BYTES = 1_500_000;
 const TOKEN_BYTES = 32;
@@ -98,7 +95,7 @@ interface Write<State, Input, Output> {
   readonly key: KeyInUse;
   readonly input: Input;
   readonly registers: Registers<State, Input, Output>;
-  /** Maps the response to a model output; null for a no-op. Throws if the outcome is unknown. */
+  /** Returns the result to record, or null if the write had no effect. Throws if it cannot tell. */
   readonly outputOf: (timed: TimedResponse) => Output | null;
 }
 

@@ -62,7 +62,7 @@ export class Workload {
     await Promise.all(this.#clients);
   }
 
-  /** Reads every key once more into the history. Throws when a read gets no valid response. */
+  /** Reads every key and records the results for checking. Throws if one gets no valid response. */
   async readAll(session: S3Session): Promise<void> {
     const { history } = this.#options;
     for (const key of history.objects.names) await this.#objects.get(session, key, 'GET');

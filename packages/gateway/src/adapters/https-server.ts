@@ -10,7 +10,7 @@ export interface ServerCertificate {
   readonly keyPem: Buffer;
 }
 
-/** Creates an HTTPS server. A TLS handshake may take as long as a request head. */
+/** Creates an HTTPS server. `options.headersTimeout` also limits the TLS handshake. */
 export function createHttpsServer(options: ServerOptions, certificate: ServerCertificate): Server {
   const handshakeTimeout = options.headersTimeout;
   return createServer({ ...options, ...tlsOptions(certificate), handshakeTimeout });

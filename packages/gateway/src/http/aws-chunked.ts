@@ -7,7 +7,7 @@ import { EMPTY_SHA256, sha256Hex } from '@azimuth/iam';
 import type { ChunkSignatureChain } from '@azimuth/iam';
 import { invalidRequest, S3Error } from '@azimuth/s3-protocol';
 
-/** Minimum size of each signed chunk except the last (G-5). It bounds the signatures per byte. */
+/** Minimum size of a signed chunk, except the last (G-5). Many tiny ones would waste CPU. */
 const SIGNED_CHUNK_BYTES_MIN = 8 * 1024;
 const LINE_BYTES_MAX = 512;
 const TRAILER_LINES_MAX = 16;
@@ -175,7 +175,8 @@ export class AwsChunkedSource implements ByteSource {
       // Some clients send an empty line between the trailers and their signature.
       const isSignatureToCome =
         hasTrailer && signatures !== null && this.#trailerSignatureHex === null;
-      // minio-go ends a trailer with LF CR LF. Do not take that empty line for the end of the body.
+      // minio-go ends a trailer with a bare LF and then CR LF, which parses as an empty line. In an
+      // unsigned body, the empty line that really ends it is then still to come.
       const isEndToCome = this.#isBareTrailer && signatures === null;
       this.#isBareTrailer = false;
       if (!isSignatureToCome && !isEndToCome) this.#state = 'done';

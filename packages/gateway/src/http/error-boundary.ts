@@ -48,12 +48,12 @@ export class ErrorBoundary {
     };
   }
 
-  /** Creates the abort controller of a request. It reports what its listeners throw. */
+  /** Creates a request's abort controller, which catches and logs what its listeners throw. */
   createAbortController(): AbortController {
     return new GuardedAbortController((error) => this.report('request', error));
   }
 
-  /** Returns a clock that reports what the callbacks of its timers throw. */
+  /** Returns a clock that catches and logs what the callbacks of its timers throw. */
   guardTimers(clock: Clock): Clock {
     const guarded = (callback: () => void) => (): void => {
       try {

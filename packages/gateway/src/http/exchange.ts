@@ -41,7 +41,7 @@ export interface Exchange {
   isS3: boolean;
   operation: string;
   head: RequestHead | null;
-  /** Raft log positions of the metadata responses. Null unless `tellsLogPositions` is set. */
+  /** Raft log positions of this request's metadata calls, if the response is to report them. */
   readonly positions: LogPosition[] | null;
   readonly ticket: AdmissionTicket;
   readonly notes: RequestNotes;

@@ -163,16 +163,15 @@ export class Pipeline {
     }
   }
 
-  /** Ends all event streams. Call it before draining, because they never finish on their own. */
+  /** Ends all ListenBucketNotification responses, which would block a graceful shutdown forever. */
   endListeners(): void {
     this.#listeners.close();
   }
 
   /**
-   * Aborts stalled requests while this gateway is partitioned from the metadata, so that clients
-   * fail over. Writes wait longer, because an aborted write has an unknown outcome. An upload that
-   * still receives bytes is not stalled, so it survives a leader election. Returns true if it
-   * aborted any request.
+   * While this gateway cannot reach the metadata nodes, aborts stalled requests so that clients
+   * fail over. Writes get a longer timeout, because aborting one leaves its outcome unknown. An
+   * upload that still receives bytes is never aborted. Returns true if it aborted any request.
    */
   endStuckRequests(): boolean {
     if (!this.isCutOff) return false;
@@ -184,7 +183,7 @@ export class Pipeline {
     let hasEnded = false;
     for (const exchange of this.#inFlight.items()) {
       const { request, response, abort, body, notes } = exchange;
-      // Never abort admin calls: operators need them in an outage, and they time out separately.
+      // Exempt admin calls: operators need them in a metadata outage, and they time out anyway.
       if (notes.service === 'admin') continue;
       if (body.receivedBytes !== exchange.progressBytes) {
         exchange.progressBytes = body.receivedBytes;
@@ -236,7 +235,6 @@ export class Pipeline {
       respondedMs: startedMs,
       keepAlive: null,
     };
-    // Connection resets are common, and an unhandled `error` event would crash the process.
     request.on('error', ignore);
     response.on('error', ignore);
     response.on('close', () => {
@@ -263,7 +261,7 @@ export class Pipeline {
     if (!response.writableEnded && !response.destroyed) await this.#readRest(exchange);
   }
 
-  /** Counts in-flight S3 requests. While there are any, Raft groups keep their fast heartbeats. */
+  /** Counts in-flight S3 requests. While there are any, Raft does not enter its idle mode. */
   #countS3Requests(change: 1 | -1): void {
     this.#s3Requests += change;
     this.#options.leaders.noteRequests(this.#s3Requests);
@@ -340,7 +338,7 @@ export class Pipeline {
     const { request } = exchange;
     const { method = '', url = '', rawHeaders } = request;
     const parse = (): RequestHead => parseRequestHead({ method, url, rawHeaders }, domains);
-    // Serve health probes before admission control, or overload would fail a liveness probe.
+    // Serve the MinIO-style health URLs before admission control, or overload would fail probes.
     const belowMinio = url.startsWith(MINIO_PATH) ? parse() : null;
     const ofMinio = belowMinio && handleMinioRequest(belowMinio, this.#options.health);
     if (ofMinio) {
@@ -548,9 +546,9 @@ export class Pipeline {
   }
 
   /**
-   * Whether to close the connection, so that the client retries at another gateway. A gateway that
-   * gets no cluster map updates would reject the retry too. One that cannot reach one Raft leader
-   * still serves some keys, but requests for the others would stall on a keep-alive connection.
+   * Whether to close the connection, so that the client moves to another gateway. That applies:
+   * - after any response if a Raft leader is unresponsive, as requests for its keys would stall;
+   * - after a 503 if we are cut off from the metadata nodes, as a retry here would fail too.
    */
   #shouldFailOver(status: number): boolean {
     return this.#isLeaderUnresponsive || (status === 503 && this.isCutOff);
@@ -558,7 +556,7 @@ export class Pipeline {
 
   #errorResponse(exchange: Exchange, error: S3Error): S3Response {
     const { status } = error;
-    // Clients read the signing region from `x-amz-bucket-region`, not from the error body (G-2).
+    // The client may have signed for the wrong region. It reads the right one from a header (G-2).
     const needsRegion = exchange.head?.bucket != null && (status === 400 || status === 403);
     const region = { 'x-amz-bucket-region': this.#options.context.region };
     const headers = needsRegion ? { ...error.headers, ...region } : error.headers;
@@ -574,7 +572,6 @@ export class Pipeline {
 
   /** Drains a rejected request's body to reuse the connection, or closes it if that fails. */
   async #readRest({ request, response, body, client }: Exchange): Promise<void> {
-    // Send the response headers now, and end the response once the body is drained.
     response.flushHeaders();
     const endWait = this.#admission.awaitBody(body, client?.sourceIp ?? '');
     const isRead = await body.discard(DISCARDED_BODY_BYTES_MAX);

@@ -22,7 +22,7 @@ import { atTime, parsePointInTime } from '../s3/point-in-time';
 import type { S3Request } from '../s3/request';
 import { findUpload } from '../s3/upload-id';
 
-/** Operations that decide for themselves whether to report a missing key as AccessDenied (P-3). */
+/** Operations that decide themselves whether to hide a missing source key behind a 403 (P-3). */
 const COPIES: ReadonlySet<string> = new Set(['CopyObject', 'UploadPartCopy']);
 const MISSING: ReadonlySet<string> = new Set(['NoSuchKey', 'NoSuchVersion']);
 
@@ -125,8 +125,8 @@ function requireAccess(
 }
 
 /**
- * Rejects an anonymous caller before the body is parsed, if no rule could allow any action that the
- * body may request. The keys in the body are authorized after parsing.
+ * For operations whose body names the object keys: rejects an anonymous caller before the body is
+ * parsed, if access would be denied whatever the keys are. Each key is still authorized later.
  */
 async function requirePossibleAccess(
   { operation, head, principal, facts }: AccessAttempt,
@@ -194,8 +194,8 @@ function targetOf(
 }
 
 /**
- * Turns a not-found error into AccessDenied unless the caller may list the bucket (P-3). Others
- * then cannot tell a missing object from a forbidden one, even with a conditional request.
+ * Turns a not-found error into AccessDenied if the caller may not list the bucket (P-3), so that
+ * such a caller cannot find out which keys exist.
  */
 export async function concealMissing(
   error: unknown,

@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** Most requests held back to start together. More would delay rejecting them under overload. */
+/** Most requests that are delayed to start as one batch, which improves CPU cache locality. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {

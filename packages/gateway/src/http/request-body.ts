@@ -53,7 +53,7 @@ export function openRequestBody(
   if (!isStreamed && (contentLength === undefined || contentLength === '0')) {
     if (payload.kind === 'hashed' && payload.sha256Hex !== EMPTY_SHA256) {
       const mismatch = hashMismatch(payload.sha256Hex, EMPTY_SHA256);
-      // Without Content-Length, fail only on read, so that MissingContentLength is thrown first.
+      // Without Content-Length, defer `mismatch` to the read: MissingContentLength has priority.
       if (contentLength !== undefined) throw mismatch;
       return { ...ABSENT_BODY, source: { readInto: () => Promise.reject(mismatch) } };
     }

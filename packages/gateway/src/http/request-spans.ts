@@ -15,7 +15,7 @@ export class RequestSpans {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** Ends the `admission` span: authentication, authorization and the wait for a CPU permit. */
+  /** Records the time since the request began as its `admission` span. */
   admit(): void {
     addTo(this.durations, 'admission', this.#clock.monotonicMs() - this.#startedMs);
   }

@@ -50,7 +50,7 @@ export class ResponseKeepAlive {
   finish({ status, body }: S3Response): number {
     assert(body?.kind === 'xml', 'a long operation responds with a document');
     this.#write(body.document.slice(XML_DECLARATION.length));
-    // A 200 is already sent. Record the real status for metrics and traces.
+    // The client got an early 200 as a keep-alive. This status only reaches metrics and traces.
     this.#response.statusCode = status;
     return this.#sentBytes;
   }

@@ -25,7 +25,10 @@ const JOINED_WRITE_BYTES_MAX = 16 * 1024;
  * small chunk only once a third of the send buffer, possibly over a megabyte, has drained.
  */
 const WRITE_TIMEOUT_MS = 10 * 60_000;
-/** Write timeout while other downloads queue behind this one; just below their queue timeout. */
+/**
+ * Timeout for a write to a client whose download keeps others queued. It is shorter than their
+ * queue timeout, so that the stalled client is dropped before they fail.
+ */
 const CONTENDED_WRITE_TIMEOUT_MS = 40_000;
 const CONTENTION_CHECK_MS = 2_000;
 const READ_GRACE_MS = 30_000;
@@ -141,7 +144,7 @@ function socketSink(target: ServerResponse, start: () => void, options: Response
       start();
     }
     if (hasMore === true && !target.destroyed && !target.writableEnded) {
-      // No need to wait: Node coalesces a tick's writes, and the last chunk's callback covers all.
+      // More chunks follow, so do not wait. Writes finish in order, and the last one is awaited.
       target.write(chunk);
       return undefined;
     }

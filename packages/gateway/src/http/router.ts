@@ -14,7 +14,6 @@ interface Route {
   readonly scope: Scope;
   /** Empty for a route without a subresource. */
   readonly subresource: string;
-  /** A header that must be present for this route to match. */
   readonly header?: string;
   /** A query parameter that must be present for this route to match. */
   readonly parameter?: string;
@@ -130,7 +129,7 @@ function identifiedRoutes([subresource, kind]: readonly [string, string]): Route
   ];
 }
 
-/** Routes for part uploads. A lone `partNumber` must not reach PutObject and replace the object. */
+/** Routes part uploads, even without `uploadId`: as a PutObject, one would replace the object. */
 function partRoutes(PUT: string, needs?: Needs): Route[] {
   const table = { uploadId: { PUT }, partNumber: { PUT } };
   return routesOf('object', table, { ...needs, required: PART_PARAMETERS });
@@ -219,9 +218,9 @@ export function routeRequest(head: RequestHead): string {
 }
 
 /**
- * Rejects unknown query parameters (G-16), which may select an S3 operation that we lack. Ignoring
- * them could turn that operation into an overwrite, a delete or, with `uploadId`, a ListParts.
- * Other reads may have unknown parameters, because clients add cache busters.
+ * Rejects unknown query parameters (G-16), which may select an S3 operation that we lack. If they
+ * were ignored, a PUT or DELETE would overwrite or delete the object, and a GET with `uploadId`
+ * would run as ListParts. All other GETs and HEADs are exempt, because clients add cache busters.
  */
 function refuseUnknownParameters(route: Route, { method, query }: RequestHead): void {
   const { scope, subresource, required = [] } = route;

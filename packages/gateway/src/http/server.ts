@@ -54,8 +54,8 @@ export interface RequestHandler {
 export type GatewayServer = Awaited<ReturnType<typeof startGatewayServer>>;
 
 /**
- * Socket read size and high-water mark. More buffered chunks would outlive V8's young generation
- * under backpressure, and be freed only by a full GC.
+ * Socket read size and high-water mark. With a larger buffer, chunks would wait long enough under
+ * backpressure to reach V8's old generation, where only a full GC frees them.
  */
 const SOCKET_BUFFER_BYTES = 64 * 1024;
 /** Limit for the request line plus headers. S3's 8 KiB header limit (G-13) is checked later. */
@@ -352,7 +352,7 @@ function codeOfParserError(error: ParserError): S3ErrorCode {
   return lookUp(CODES_OF_PARSER, error.code ?? '') ?? 'BadRequest';
 }
 
-/** Returns the packet from the rejected line on, skipping any valid request before it. */
+/** Returns the received text from the start of the line at which the HTTP parser failed. */
 function refusedLine({ rawPacket, bytesParsed = 0 }: ParserError): string {
   const packet = rawPacket?.toString('latin1') ?? '';
   return packet.slice(packet.lastIndexOf('\n', bytesParsed) + 1);

@@ -91,7 +91,7 @@ export function chargedHeaders(
   return isCharged ? { 'x-amz-request-charged': 'requester' } : null;
 }
 
-/** Resolves the bucket, key, index group and point in time that a request addresses. */
+/** Resolves a request's bucket, key and index group, and the time of a point-in-time read. */
 export async function requireObject(
   request: S3Request,
   context: OperationContext,
@@ -106,7 +106,7 @@ export async function requireObject(
   );
 }
 
-/** Checks that this gateway may accept the write, then locates the request's object. */
+/** Like `requireObject`, but first rejects client writes on a stale gateway or standby region. */
 export async function requireWritableObject(
   request: S3Request,
   context: OperationContext,

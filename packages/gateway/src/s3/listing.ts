@@ -81,7 +81,7 @@ export function positionAfter(
 
 const TOKEN_SCHEMA = jsonOf(z.tuple([z.literal(1), z.boolean(), z.string()]));
 
-/** Encodes a continuation token: a version and the position. Clients must not interpret it. */
+/** Encodes a listing position as an opaque continuation token. */
 export function encodeToken(position: ListPosition): string {
   const token: z.infer<typeof TOKEN_SCHEMA> = [1, position.isPrefix, position.key];
   return Buffer.from(JSON.stringify(token)).toString('base64url');

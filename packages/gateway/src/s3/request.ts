@@ -6,7 +6,7 @@ import type { Headers, RequestHead, RequestNotes, S3Response } from '@azimuth/s3
 
 type RequestParts = Omit<RequestHead, 'rawPath' | 'receivedHeaders' | 'control'>;
 
-/** A request after parsing, authentication and authorization. Only `http/` sees `req` and `res`. */
+/** An S3 request after parsing, authentication and authorization. */
 export interface S3Request extends Caller, RequestParts {
   readonly requestId: string;
   /**
@@ -25,8 +25,9 @@ export interface S3Request extends Caller, RequestParts {
   readonly body: RequestBody;
   readonly notes: RequestNotes;
   /**
-   * Starts the response early, with status 200 and these headers, if the operation has not ended
-   * after `delayMs` (G-22). Call it at most once, after all checks that need no long work.
+   * Keeps the client from timing out: sends status 200 and these headers early if the operation has
+   * not ended after `delayMs` (G-22). Call it at most once, and after all quick checks, as an error
+   * can no longer change the status.
    */
   readonly keepAlive?: (headers: S3Response['headers'], delayMs: number) => Promise<void>;
 }
@@ -34,7 +35,7 @@ export interface S3Request extends Caller, RequestParts {
 export interface SignedForm {
   /** Null for a form without a policy. Its sender is anonymous. */
   readonly signed: SignedPolicy | SignedPolicyV2 | null;
-  /** The form fields as equivalent headers, for policy conditions. */
+  /** The fields of a POST upload form as request headers, for evaluating IAM policy conditions. */
   readonly headers: Headers;
 }
 

@@ -17,7 +17,7 @@ export function newUploadId({ clock, random }: OperationContext): string {
   return uploadIdFrom(clock.wallMs(), random.bytes(RANDOM_BYTES));
 }
 
-/** Builds an upload id from a time and the first 16 bytes of `name`. */
+/** Builds an upload id from a time and the first 16 bytes of `name`, which make it unique. */
 export function uploadIdFrom(timeMs: number, name: Uint8Array): string {
   const time = Buffer.alloc(TIME_BYTES);
   time.writeUIntBE(Math.min(Math.floor(timeMs), TIME_MS_MAX), 0, TIME_BYTES);

@@ -69,9 +69,10 @@ export interface AccessRequest {
 }
 
 /**
- * A condition key that is set in secondary permission checks: for a new object's or bucket's tags,
- * ACL and lock, a copy source's tags, and a filtered bucket list. MinIO has no such checks, so
- * policies imported from it allow these actions when the key is set.
+ * A policy condition key, set when checking a permission that a request needs besides its main one:
+ * to give a new object or bucket tags, an ACL or a lock, to read a copy source's tags, or to see a
+ * bucket in a filtered list. MinIO does not require these extra permissions, so policies imported
+ * from it grant them on condition that this key is set.
  */
 export const IMPLIED_KEY = 'azimuth:Implied';
 export const IMPLIED: Conditions = { [IMPLIED_KEY]: ['true'] };
@@ -98,7 +99,7 @@ export function accessOf(
   facts: RequestFacts,
   clock: Clock,
 ): RequestAccess {
-  // The request's identity for fair CPU scheduling: one DeleteObjects may need 1,000 checks.
+  // This request's key in the fair CPU scheduler, as one DeleteObjects may need 1,000 checks.
   const flow = {};
   const isAllowed: RequestAccess['isAllowed'] = async (action, target, conditions) => {
     await schedulerOf(clock).step(flow);

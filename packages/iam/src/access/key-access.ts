@@ -57,7 +57,7 @@ export async function isKeyUseAllowed(
     conditions[`kms:EncryptionContext:${name}`] = [value];
   const names = Object.keys(context);
   if (names.length > 0) conditions['kms:EncryptionContextKeys'] = names;
-  // Conditions ignore case, so context keys that differ only in case could evade a policy.
+  // Conditions ignore case, so encryption context names differing only in case could evade one.
   const isAmbiguous = new Set(names.map((name) => name.toLowerCase())).size < names.length;
   const target = {
     ...NO_BUCKET,

@@ -52,7 +52,7 @@ function onObject(action: string, extra?: OperationAccess['extra']): OperationAc
   return { required: [objectAccess(action)], extra };
 }
 
-/** Requires each pair's first IAM action, or its second if the request names a version id. */
+/** Requires one IAM action of each pair: `[without a version id, with a version id]`. */
 function onVersion(...pairs: readonly (readonly [string, string])[]): OperationAccess {
   return {
     required: pairs.map(([action]) => objectAccess(action)),
@@ -64,7 +64,7 @@ function objectAccess(action: string): RequiredAccess {
   return { action: `s3:${action}`, on: 'object' };
 }
 
-/** Declares actions that the operation checks itself, after reading its keys, form or tags. */
+/** Declares IAM actions that the handler authorizes itself, as they depend on the request body. */
 function checkedByOperation(...actionsOfBody: readonly string[]): OperationAccess {
   return { required: [], actionsOfBody: actionsOfBody.map((action) => `s3:${action}`) };
 }

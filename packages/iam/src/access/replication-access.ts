@@ -57,7 +57,8 @@ export function chooseReplicator(
 ): Replicator {
   const { accountId, kind, userName, roleName, userId, session } = caller;
   const role = snapshot.get('role', identityName(accountId, parseIamArn(arn)?.name ?? ''));
-  // Require the role's exact ARN, because `iam:PassRole` was authorized for that string only.
+  // The lookup used only the role's name. Compare the whole ARN too, because the caller's
+  // `iam:PassRole` permission was checked against `arn`, not against the role found.
   if (role !== null && roleArn(role) === arn) {
     const { roleName: name, roleId: entityId } = role;
     return {

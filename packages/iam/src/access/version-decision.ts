@@ -7,7 +7,7 @@ export type FindHead = () => Promise<VersionHead | null>;
 /** Checks one permission, synchronously if possible. @throws S3Error if it is denied */
 export type PermissionCheck = (object: FindHead) => Promise<void> | undefined;
 
-/** A write's precondition: the object must still match the version that it was authorized on. */
+/** A write's precondition: the tags, ACL and owner that authorized it must be unchanged. */
 export interface DecisionCondition {
   readonly decidedOn?: VersionTraits | null;
 }
@@ -26,14 +26,14 @@ const HOLDS_FOR_ALL: DecisionCondition = {};
 export class VersionDecision {
   readonly #find: FindHead;
   readonly #checks: PermissionCheck[] = [];
-  /** The object version that permissions were checked against. Undefined until it is loaded. */
+  /** The version that access was checked against. Null if none exists; undefined if unread. */
   #version: VersionHead | null | undefined;
 
   constructor(find: FindHead) {
     this.#find = find;
   }
 
-  /** Runs a permission check, and saves it so that `confirm` can rerun it if the object changes. */
+  /** Runs a permission check on an S3 object, and keeps it to rerun if that object changes. */
   require(check: PermissionCheck): Promise<void> | undefined {
     this.#checks.push(check);
     return check(this.#object);
@@ -47,8 +47,7 @@ export class VersionDecision {
 
   /**
    * Reruns the permission checks on `found`, if it differs from the version that they last saw in
-   * owner, ACL, tags or being a delete marker.
-   * @throws as `require`.
+   * owner, ACL, tags or being a delete marker. Rejects if a check now fails.
    */
   confirm(found: VersionHead | null): Promise<void> | undefined {
     if (this.#version === undefined || haveSameTraits(this.#version, found)) return undefined;

@@ -15,10 +15,10 @@ import type { SourceBucket } from './source/source-version';
 const PERMITS = 64;
 const PERMITS_PER_STREAM_MAX = 8;
 const BYTES_PER_PERMIT = 256 * 1024;
-/** Minimum rate per stream under a bandwidth limit. Storage nodes abort writes that stall. */
+/** A throttled import runs fewer copies to keep each this fast, or storage nodes may time out. */
 const STREAM_BYTES_PER_SECOND_MIN = 1024 ** 2;
 
-/** The dependencies of a bucket import. Reads through it see only objects stored locally. */
+/** The dependencies of a bucket import. Its object reads never fall back to the source store. */
 export interface ImportContext extends ObjectContext {
   readonly authorizer: Authorizer;
   readonly network: Network;
@@ -27,7 +27,7 @@ export interface ImportContext extends ObjectContext {
 export interface BucketWork {
   readonly context: ImportContext;
   readonly bucket: BucketRecord;
-  /** The import's identity and abort signal, also used as options for metadata calls. */
+  /** The requester on whose behalf the import reads and writes here, with its abort signal. */
   readonly caller: Caller & Pick<CallOptions, 'sender'>;
   readonly there: SourceBucket;
   readonly link: SourceLink;
@@ -75,7 +75,7 @@ export class SourceLink {
   }
 }
 
-/** Opens a client for the import source. @throws StoreError DECRYPTION_FAILED for a wrong key */
+/** Opens the store being imported. @throws StoreError DECRYPTION_FAILED for a wrong `rootKey` */
 export function openSource(
   record: SourceRecord,
   {
@@ -102,7 +102,7 @@ export class SourceLinks {
   }
 
   of(record: SourceRecord): SourceLink {
-    // Each `import start` encrypts the secret key anew, so the ciphertext identifies the settings.
+    // Every change of settings re-encrypts the secret key, so the ciphertext is our cache key.
     const settings = record.sealedSecretKey;
     if (this.#current?.settings === settings) return this.#current.link;
     this.close();

@@ -1,4 +1,4 @@
-/** The state of an import in the root group. See docs/decisions/0041-import.md. */
+/** Metadata records of an import from another S3 store. See docs/decisions/0041-import.md. */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';
 import type { ImportNote } from '@azimuth/iam';
@@ -22,14 +22,14 @@ export interface SourceRecord {
   readonly takesAllBuckets: boolean;
   readonly takesIdentities: boolean;
   /**
-   * The last IAM import. `digests` hash each state in which it may have left the identities; any
-   * other state means a local edit. `count` is the number of users at the source.
+   * The last IAM import. `digests` hash the imported identities after each step at which it may
+   * have stopped; if none matches, they were edited here. `count` is the source's number of users.
    */
   readonly identities?: { readonly digests: readonly string[]; readonly count: number };
   readonly bytesPerSecond: number | null;
   /** False for a source whose ETags look like MD5 digests but are not. */
   readonly checksEtags: boolean;
-  /** True once `import verify --keys-from` has supplied object keys that listings may omit. */
+  /** True once `import verify --keys-from` has supplied keys, in case the source lists too few. */
   readonly hasKeyList: boolean;
   readonly finishedBuckets: readonly string[];
   /** The buckets that cannot be imported. */
@@ -60,7 +60,7 @@ export type PassCounts = typeof NO_COUNTS;
 
 /** Sample keys on whose existence the import source's listings and lookups disagree. */
 export interface Disagreements {
-  /** Keys that the source omits from a whole-bucket listing, but shows when listed one by one. */
+  /** Keys missing from the source's whole-bucket listing, but found by listing just that key. */
   readonly omittedKeys?: readonly string[];
   /** Keys in the whole-bucket listing that neither a HEAD nor a listing of just that key finds. */
   readonly phantomKeys?: readonly string[];
@@ -71,8 +71,8 @@ export interface Pass extends PassRequest, Disagreements {
   readonly startedMs: number;
   readonly phase: 'keys' | 'reports';
   /**
-   * Progress of checking our copy against the source's ListObjectsV2; null once done. This step is
-   * not a `phase`, because a release 1.0 gateway that sees an unknown phase skips the key scan.
+   * Progress of checking our copy against the source's ListObjectsV2; null once done. This step has
+   * no value in `phase`, because a release 1.0 gateway would not know it and skip syncing the keys.
    */
   readonly crossCheck?: ListCursor | null;
   /** All keys up to this one are done. */
@@ -80,13 +80,16 @@ export interface Pass extends PassRequest, Disagreements {
   readonly counts: PassCounts;
 }
 
-/** The import state of one bucket, with the listing errors that its last verification found. */
+/** The progress of importing one bucket from another store. */
 export interface BucketImport extends Disagreements {
   readonly bucketId: string;
   readonly request: PassRequest;
   readonly running: Pass | null;
   readonly last: (Pass & { readonly endedMs: number }) | null;
-  /** Baseline version count of the source. If it has far fewer, its deletions are not copied. */
+  /**
+   * The source's version count at the last trusted listing. If it now lists far fewer, it may have
+   * lost data, so the import does not mirror its deletions.
+   */
   readonly peakVersions: number;
   /** The latest error, and the number of consecutive failures. */
   readonly failure: { readonly reason: string; readonly count: number } | null;
@@ -120,7 +123,7 @@ export class ImportDocuments {
   }
 }
 
-/** The encryption context of a source's secret. It binds the secret to its endpoint. */
+/** The encryption context for an import source's secret key, which binds it to `endpoint`. */
 export function sourceSecretPurpose(endpoint: string): string {
   return `import ${endpoint}`;
 }
@@ -131,7 +134,7 @@ export function addCounts(sum: PassCounts, more: Partial<PassCounts>): PassCount
   return added;
 }
 
-/** Deduplicates and truncates notes, so that they fit in a stored document. */
+/** Deduplicates `lines`, and limits their number and length so that they can be stored. */
 export function boundedLines(lines: Iterable<string>, linesMax = NOTES_MAX): string[] {
   const all = [...new Set(lines)].map((line) => wellFormed(line.slice(0, NOTE_LENGTH_MAX)));
   if (all.length <= linesMax) return all;

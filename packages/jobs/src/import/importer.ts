@@ -22,7 +22,7 @@ const FAILURE_PAUSE_MS = 3_000;
 const REST_FACTOR = 4;
 const REST_MS_MIN = 10_000;
 const REST_MS_MAX = 3_600_000;
-/** Minimum pause between import scans, multiplied by the bucket count to limit Raft writes. */
+/** Each imported bucket adds this much to the minimum pause between scans, to limit Raft writes. */
 const REST_MS_PER_BUCKET = 1_000;
 
 export interface ImporterParts extends Pick<JobHost, 'logger'> {
@@ -76,7 +76,7 @@ export class Importer {
     await this.#running;
   }
 
-  /** Creates the import jobs. They share a name, so that one pause stops them all. */
+  /** Creates the import jobs. Jobs are paused by name, so they share one to pause together. */
   #jobs(): Job[] {
     const each = { name: 'import', intervalMs: POLL_MS, slots: 2 * BUCKET_SLOTS };
     const discover = async (signal: AbortSignal): Promise<void> => {
@@ -110,8 +110,8 @@ export class Importer {
       const isAwaited = kind === 'pass' && isRequested(record) && record.failure === null;
       return isAwaited || clock.monotonicMs() >= (dueMs.get(record.bucketId) ?? 0);
     });
-    // The scheduler caps each account's concurrency, so at most `BUCKET_SLOTS` of these run at
-    // once.
+    // The job has `2 * BUCKET_SLOTS` slots, and tasks with the same `account` may use half. So at
+    // most `BUCKET_SLOTS` buckets run at once.
     return due.map(([name, { bucketId }]) => ({
       ...{ id: name, account: 'import' },
       run: async (signal) => {

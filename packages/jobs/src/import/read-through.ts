@@ -54,7 +54,7 @@ export class ReadThrough implements ImportSource {
   }
 
   async find(...[{ bucket, key }, { versionId, here }, signal]: Args<'find'>) {
-    // A local version requested by id cannot be stale, unless the id is `null`, which S3 reuses.
+    // Skip the import source if we have the requested version id: only `null` can be overwritten.
     if (!isPlainKey(key) || (here !== null && (versionId ?? 'null') !== 'null')) return null;
     const [state] = await this.#statesOf(bucket, [key], signal);
     if (state === 'sealed' || (state === 'written' && versionId === null)) return null;
@@ -106,7 +106,7 @@ export class ReadThrough implements ImportSource {
         if ((pagesCount += 1) === LIST_PAGES_MAX)
           throw new SourceError('the source lists too many keys that were deleted here');
       }
-      // An incomplete result has over `limit` entries, from which the caller detects truncation.
+      // No cursor is needed: if the source has more keys, the caller sees over `limit` results.
       return { ...NO_PAGE, entries: [...entries.values()], commonPrefixes: [...prefixes] };
     };
     return this.#request(bucket, signal, list, this.#hasPassed(bucket) ? NO_PAGE : undefined);
@@ -114,15 +114,16 @@ export class ReadThrough implements ImportSource {
 
   async fetchNullVersion(...[at, { here, waitMs }, signal]: Args<'fetchNullVersion'>) {
     const versionId = at.bucket.versioning === 'unversioned' ? null : 'null';
-    // Ask the source with a HEAD whether there is anything to import. It may normalize a key like
-    // `a/../b`, so always try to import such keys, except from MinIO, which cannot store them.
+    // True if the source may have a version that we lack. A HEAD tells, except for a key such as
+    // `a/../b`, which the source may normalize to another key. Assume that such a key exists there,
+    // unless the source is MinIO, which cannot store it.
     const isMissing = isPlainKey(at.key)
       ? (await this.find(at, { versionId, here }, signal)) !== null
       : (await this.#documents.sources.find(SOURCE))?.isMinio !== true;
     if (!isMissing) return;
     const outcome = await this.#sync(at, waitMs);
     if (here !== null || outcome === null) return;
-    // The source has a `null` version. A client may overwrite it only once it has been imported.
+    // Fail the client's request if the source's version with id `null` could not be imported.
     const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
     if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
@@ -132,7 +133,7 @@ export class ReadThrough implements ImportSource {
     await this.#sync(at, waitMs);
   }
 
-  /** Imports a key once for concurrent callers. Null if the import may no longer change it. */
+  /** Imports a key now; concurrent callers share the work. Null if the key is closed to imports. */
   async #sync(
     { bucket, key }: Args<'fetch'>[0],
     waitMs = FETCH_WAIT_MS,
@@ -163,7 +164,7 @@ export class ReadThrough implements ImportSource {
     this.#links.close();
   }
 
-  /** Runs a request against the source. If that fails, returns `fallback` or else throws. */
+  /** Queries the store being imported. On failure, returns `fallback` if given, or else throws. */
   async #request<Result>(
     bucket: BucketRecord,
     signal: AbortSignal,
@@ -171,7 +172,9 @@ export class ReadThrough implements ImportSource {
     fallback?: Result,
   ): Promise<Result> {
     const { clock, view } = this.#context;
-    // A metadata restore may have revived a finished import, whose source is stale. So avoid it.
+    // `isDeletionHeld` means that the metadata was just restored to an older state. That may have
+    // revived a finished import, whose source store is now stale, so prefer `fallback` to reading
+    // it.
     if (fallback !== undefined && isDeletionHeld(view)) return fallback;
     let link: SourceLink | undefined;
     try {
@@ -220,19 +223,19 @@ export class ReadThrough implements ImportSource {
   }
 }
 
-/** True if the source version supersedes ours. A delete marker without a time counts as newer. */
+/** True if the import source's `entry` supersedes ours, as any undated delete marker does. */
 function isNewer(entry: SourceEntry, here: VersionHead): boolean {
   const isTimeless = entry.isDeleteMarker && entry.lastModifiedMs === 0;
   return !isSameVersion(entry, here) && (isTimeless || !isOlderVersion(entry, here));
 }
 
-/** Queues a key for the background import, because the source's listings may never show it. */
+/** Queues for import a key that a client read from the source, but the import's scan missed. */
 async function noteUnseen(work: BucketWork, key: string): Promise<void> {
   const { bucket, context, caller } = work;
   const location = locateObject(bucket, key, context);
   if ((await recordOf(work, location)) !== undefined) return;
   const args = { ...location.address, report: UNSEEN };
-  // Ignore a failed write, so that a full cluster still serves reads.
+  // Ignore a failure, so that the client's read succeeds even when the cluster is out of space.
   await context.metadata.index(location.group, 'ReportImportedKey', args, caller).catch(() => null);
 }
 
@@ -251,7 +254,7 @@ function headOf(entry: SourceEntry, { owner }: BucketRecord): VersionHead {
   };
 }
 
-/** Rethrows a SourceError as a generic 503, which hides the source from anonymous clients. */
+/** Rethrows an import source's error as a generic 503, which reveals no details to clients. */
 function unavailable(error: unknown): never {
   if (!(error instanceof SourceError)) throw error;
   const message = 'The bucket is being imported, and its source cannot serve this request.';

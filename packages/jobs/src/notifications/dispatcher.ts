@@ -5,10 +5,10 @@ import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 
-/** Most event batches in flight from one account to one notification target. */
+/** Most concurrent event deliveries from one account to one notification target. */
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
-/** All N subscriptions are checked for undelivered events every N / this many dispatch rounds. */
+/** Paces full scans for undelivered events: mean subscriptions checked per dispatch round. */
 const SCANNED_PER_ROUND = 500;
 /**
  * Other gateways start to help with delivery when the event backlog exceeds `alone`, and stop when
@@ -52,7 +52,7 @@ interface Reader {
 interface Subscribed {
   readonly all: readonly Subscription[];
   readonly byBucket: ReadonlyMap<string, readonly Subscription[]>;
-  /** One representative subscription per account and target, used to check concurrency limits. */
+  /** One subscription from each set that shares a concurrency limit (same account and target). */
   readonly pools: readonly Subscription[];
 }
 
@@ -69,7 +69,7 @@ const targetOf = ({ consumer, isBlocked }: Subscription): string =>
 
 /** Feeds the event logs to their subscriptions (N-5). Gateways divide the work by index group. */
 export class Dispatcher {
-  /** Undelivered events by target at the last scan. Unusable targets share the key `BLOCKED`. */
+  /** Undelivered event counts by target. Missing or forbidden targets are summed as `BLOCKED`. */
   backlog: ReadonlyMap<string, number> = new Map();
   readonly #options: DispatcherOptions;
   readonly #readers = new Map<string, Reader>();
@@ -165,7 +165,7 @@ export class Dispatcher {
       ?.find((each) => each.consumer === consumer);
   }
 
-  /** The backlog of each subscription to a bucket in `logs` or, if `isScan`, to any bucket. */
+  /** Counts each subscription's unread events. Skips buckets absent from `logs` unless `isScan`. */
   #backlogsIn(group: string, logs: readonly EventLogSummary[], isScan: boolean): Backlog[] {
     const { byBucket } = this.#subscribed();
     const logOf = new Map(logs.map((log) => [log.bucketId, log]));
@@ -231,7 +231,7 @@ export class Dispatcher {
     const cursor = await log.open(group, { signal });
     const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
-    // Reload the subscription: if its filters changed during the read, old ones could drop events.
+    // Reload the subscription's filters. If they just changed, the old ones could drop events.
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();

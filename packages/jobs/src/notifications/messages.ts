@@ -22,7 +22,7 @@ import {
 import type { Message } from './brokers/broker';
 import type { TargetRecord } from './targets';
 
-/** The requester of changes that no client has asked for. */
+/** The principal and source IP to report for events without a request, such as expirations. */
 const SERVICE = 's3.amazonaws.com';
 const NOBODY = { operation: '', requestId: '', principalId: '', sourceIp: '' };
 /** Event names that depend on the request's operation. They override `PLAIN_NAMES`. */
@@ -38,8 +38,8 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
 /**
- * S3 operations whose name is sent with their metadata commands, to pick the notification's event
- *    type. DeleteObjects is left out to save space, as it sends up to 1,000 commands per request.
+ * S3 operations that record their name with each change, because the notification's event name
+ *    depends on it. DeleteObjects is left out to save space: it makes up to 1,000 changes.
  */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)

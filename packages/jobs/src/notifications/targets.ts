@@ -9,7 +9,7 @@ import { connectBroker } from './brokers/connect';
 
 /** A destination of event notifications. Only operators create them, which prevents SSRF. */
 export interface TargetRecord {
-  /** The URL, which may have credentials, encrypted with the root key for {@link targetPurpose}. */
+  /** The target's URL, encrypted with the root key because it may contain credentials. */
   readonly sealedUrl: string;
   /** The URL's protocol and host, which are safe to display. */
   readonly shownUrl: string;

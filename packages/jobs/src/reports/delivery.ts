@@ -53,7 +53,7 @@ export interface Delivery {
     { readonly mode: 'SSE-S3' | 'SSE-KMS'; readonly keyId?: string } | undefined;
 }
 
-/** Describes where a bucket's access logs are written. `key` is the prefix of the log objects. */
+/** Describes where a bucket's access logs are written. The result's `key` is only a key prefix. */
 export function logDelivery(
   source: BucketRecord,
   { bucket, prefix }: LoggingConfiguration,
@@ -137,16 +137,16 @@ export async function authorizeDelivery(
   checkKeyLength(key);
   const isExpected =
     expectedOwner === undefined || isOwnedBy(bucket, expectedOwner, context.accounts);
-  // Deny a Requester Pays destination too: nobody has agreed to pay for the delivery.
+  // Never write logs or reports as a paying requester (Requester Pays): nobody agreed to pay.
   if (!isExpected || paysForRequests(bucket, principal.canonicalId))
     throw new S3Error('AccessDenied');
   return { location, caller };
 }
 
 /**
- * Checks that the caller may have logs or reports written to a destination, since the writes use
- * the whole account's rights. The caller or the AWS service principal must be allowed to write
- * there.
+ * Checks that the caller may have a bucket's logs or reports sent to a destination. They are
+ * written with the rights of the bucket's whole account, which may exceed the caller's. So the
+ * caller, or the delivering service's AWS principal, must be allowed to write there.
  *
  * @throws S3Error AccessDenied
  */
@@ -205,7 +205,7 @@ function senderOf(delivery: Delivery, { accounts, authorizer, clock }: DeliveryC
   return { principal, asService: as({ ...ANONYMOUS, service }), asAccount: as(principal) };
 }
 
-/** The headers that an equivalent PUT would have, for policy conditions. */
+/** Describes the write of a log or report as PutObject headers, which policies can test. */
 function headersOf({ contentType, expectedOwner, encryption }: Delivery): Headers {
   const headers = Object.entries({
     'content-type': contentType,

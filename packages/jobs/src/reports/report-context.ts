@@ -20,7 +20,7 @@ export interface ReportContext {
   readonly boundary: { report(scope: 'background', error: unknown): void };
   /** True for a path reserved for this server's own data. No report may be written there. */
   readonly isReservedPath?: ((path: string) => boolean) | undefined;
-  /** Increments a metric. `amount` counts lines or events for `dropped`, else delivery attempts. */
+  /** Adds `amount` to a metric of delivery attempts or, for `dropped`, of lost lines or events. */
   readonly count: (
     report: (typeof REPORT_KINDS)[number],
     outcome: (typeof REPORT_OUTCOMES)[number],
@@ -31,7 +31,10 @@ export interface ReportContext {
 /** A destination bucket that an operator chose. The id keeps a recreated bucket from matching. */
 export type ChosenBucket = Pick<BucketRecord, 'name' | 'bucketId'>;
 
-/** Writes a report to a bucket. @throws S3Error NoSuchBucket if its id changed; as `deliver` */
+/**
+ * Writes a report to a bucket that an operator chose.
+ * @throws S3Error NoSuchBucket if the bucket was deleted or recreated; any error of `deliver`
+ */
 export async function deliverToChosen(
   { name, bucketId }: ChosenBucket,
   key: string,
@@ -46,7 +49,7 @@ export async function deliverToChosen(
   await deliver({ ...delivery, expectedOwner: source.owner }, content, context, signal);
 }
 
-/** Describes the failure of a delivery. A bug is also logged and counted. */
+/** Says why a log or report could not be delivered. Also logs the error if it is a bug. */
 export function reasonOf(error: unknown, { boundary }: ReportContext): string {
   if (isBug(error)) boundary.report('background', error);
   const reason = error instanceof S3Error ? `${error.code}: ${error.message}` : String(error);

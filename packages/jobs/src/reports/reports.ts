@@ -33,7 +33,7 @@ const SWEEP_MS = 30_000;
 const INVENTORY_SLOTS = 4;
 const INVENTORY_TRANQUILITY = 10;
 const FAILURE_PAUSE_MS = 10_000;
-/** How long the report jobs keep their lease when idle, to clean up unused event log cursors. */
+/** How long report jobs run on without work, so that they can delete unused event log cursors. */
 const AFTER_WORK_MS = 3 * SWEEP_MS;
 const LAST_FLUSH_MS = 3_000;
 
@@ -44,9 +44,9 @@ interface ReportsOptions {
 }
 
 /**
- * The background work of a gateway. Each gateway delivers the logs of its own requests. The one
- * with the lease also sends notifications, and writes inventories and audits. The others help with
- * the notifications when it is behind.
+ * The background work of a gateway. Each gateway delivers the logs of its own requests. One elected
+ * gateway also sends event notifications, and writes inventory and audit reports. The others help
+ * with the notifications when it falls behind.
  */
 export class Reports {
   readonly #reports: ReportContext;
@@ -125,7 +125,7 @@ export class Reports {
     this.#trail.record(served);
   }
 
-  /** Delivers the last logs, as far as a few seconds allow. */
+  /** Stops, and spends up to a few seconds flushing buffered access logs and audit events. */
   async close(): Promise<void> {
     const { context, logger } = this.#reports;
     const last = new AbortController();
@@ -155,14 +155,14 @@ export class Reports {
       const notifications = this.#notifier.subscriptionsOf({ bucket, region, accountId });
       return [...notifications, ...this.#logs.subscriptionsOf(bucket)];
     };
-    // Also recompute when `view.documents()` changes, because it holds the notification targets.
+    // Subscriptions also depend on the notification targets, which are in `view.documents()`.
     return memoized(
       () => [sources(), view.documents(), view.identities()],
       () => sources().flatMap(subscriptionsOf),
     );
   }
 
-  /** Runs the notification and report jobs under a lease, held only while they have work. */
+  /** Runs the notification and report jobs under a lease, which is released when they are idle. */
   #keepLease(signal: AbortSignal): Promise<unknown> {
     const { context, logger } = this.#reports;
     const { clock, view } = context;
@@ -216,7 +216,7 @@ export class Reports {
 }
 
 function ownershipOf({ context, logger, nodeId }: ReportContext): JobOwnership {
-  // Only a gateway with the root key can write reports and decrypt notification endpoint URLs.
+  // Writing reports and decrypting notification URLs need the cluster's master encryption keys.
   const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
   const leader = { holder: `${nodeId}/${context.random.bytes(4).toString('hex')}`, isFit };
   const member = { holder: nodeId, isFit };

@@ -4,7 +4,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 /** Added niceness: about a tenth of normal CPU weight. Starving compaction would stall writes. */
 const NICE_STEP = 10;
 
-/** Thread ids from before LevelDB first opened, to spot its compaction thread. Null afterwards. */
+/** The threads that predate LevelDB's compaction thread. Set only during the first open. */
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**

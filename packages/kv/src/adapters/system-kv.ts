@@ -26,7 +26,7 @@ interface NativeLevelClass {
   destroy(path: string): Promise<void>;
 }
 
-/** Sorts before all keys that are in use. */
+/** A range bound that sorts before every stored key. */
 const NO_KEY = Buffer.from([0]);
 const ALL_KEYS = [NO_KEY, Buffer.alloc(6, 0xff)] as const;
 const TABLE_BYTES = 2 * 1024 * 1024;

@@ -18,31 +18,31 @@ export type PlannedCommand = {
 export interface ControlInput {
   readonly map: ClusterMap;
   readonly sightings: ReadonlyMap<string, NodeSighting>;
-  /** Storage node incarnations whose process is known to have exited. */
+  /** The ids (`incarnation`) of the storage node processes that are known to have exited. */
   readonly ended?: ReadonlySet<string>;
-  /** The storage processes that failed a probe, sent because their zone seemed to be down. */
+  /** The result of probing a zone that seemed down: which storage processes did not respond. */
   readonly probed?:
     { readonly startedMs: number; readonly unresponsive: ReadonlySet<string> } | undefined;
   /** When the leader first saw each storage process. Its heartbeat timeout starts no earlier. */
   readonly registeredMs?: ReadonlyMap<string, number>;
   readonly nowMs: number;
-  /** When this leader was elected or last unfroze. A node's silence before then is not counted. */
+  /** When this leader was elected or last resumed from a stall. Heartbeat timeouts start here. */
   readonly listeningSinceMs: number;
   readonly heartbeatTimeoutMs: number;
-  /** Base hold-down: how long a down node must send uninterrupted heartbeats to be marked up. */
+  /** How long a down node must send steady heartbeats to be marked up. Flapping extends it. */
   readonly steadyMs: number;
 }
 
 /** The logged reason when a node is marked down for a failed probe (C5). */
 export const FAILED_PROBE = 'it failed a probe';
 
-/** The longest hold-down of a flapping node, counted from its last missed heartbeat. */
+/** The longest that a flapping node must send uninterrupted heartbeats to be marked up again. */
 const HOLD_DOWN_MAX_MS = 60_000;
-/** Recent restarts that do not count as flapping, which would delay marking the node up. */
+/** How many of a storage node's recent restarts are ignored when deciding if it is flapping. */
 const RESTARTS_FORGIVEN = 1;
-/** How long a failed probe can get a storage node marked down. Must outlast a Raft election. */
+/** A failed probe is evidence of a dead node for this long: enough to outlast a Raft election. */
 const PROBE_VALID_MS = 1_500;
-/** After this many recent outages, only a heartbeat timeout marks a node down, not a probe. */
+/** A node with this many recent outages is marked down only when its heartbeats time out. */
 const QUICK_DOWNS_MAX = 2;
 /** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
 const WRITE_ZONES_MIN = 2;
@@ -66,7 +66,7 @@ const WRITE_ZONES_MIN = 2;
  */
 export function planNodes(input: ControlInput): PlannedCommand[] {
   const commands: PlannedCommand[] = [];
-  // Let each decision see the earlier ones, so that together they cannot take two zones down.
+  // Track planned node states in a copy, so that one plan cannot take two zones out of service.
   const nodes = new Map(input.map.nodes);
   const planned = { ...input, map: { ...input.map, nodes } };
   const apply = (rule: NodeRule, state: NodeState): void => {
@@ -105,7 +105,7 @@ const reasonToDeclareFailed: NodeRule = (input, { incarnation }, sighting) => {
   return input.nowMs - unresponsiveSinceMs > input.heartbeatTimeoutMs ? 'no heartbeat' : null;
 };
 
-/** Marks a live node up once flap damping ends (C3), or at once if availability needs it (C7). */
+/** Marks a node up once its heartbeats are steady, or sooner if availability depends on it. */
 const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, node, sighting) => {
   if (sighting === null || nowMs - sighting.lastSeenMs > heartbeatTimeoutMs) return null;
   if (sighting.lastSeenMs < sighting.lastDownMs || isStopping(sighting)) return null;
@@ -113,7 +113,7 @@ const reasonToMarkUp: NodeRule = ({ map, nowMs, heartbeatTimeoutMs, steadyMs }, 
   return canBeSpared(map, node) ? null : 'it sends heartbeats and cannot be spared';
 };
 
-/** Marks a stopping, frozen or flapping node down, if the cluster is available without it (C7). */
+/** Returns why to mark a stopping, hung or flapping node down; null if it is indispensable (C7). */
 const reasonToAvoid: NodeRule = (input, node, sighting) => {
   const reason = reasonToSuspect(input, node, sighting);
   return reason !== null && canBeSpared(input.map, node) ? reason : null;
@@ -125,7 +125,7 @@ const reasonToSuspect: NodeRule = (input, node, sighting) => {
   return sighting !== null && isRestarting(input, sighting) ? 'it restarts repeatedly' : null;
 };
 
-/** True if the node just failed a probe, sent no heartbeat since, and is not flapping (C5). */
+/** True if the node seems hung: it just failed a probe, is silent since, and is not flapping. */
 function isFrozen(
   { probed, nowMs }: ControlInput,
   node: StorageNodeEntry,
@@ -148,21 +148,24 @@ function canBeSpared(map: ClusterMap, node: StorageNodeEntry): boolean {
     if (nodeId !== node.nodeId && isDiskWritable(map, diskId)) writableZones.add(zone);
   }
   if (writableZones.size < WRITE_ZONES_MIN) return false;
-  // A failed disk stays in the map, but matters only while it still holds shard slots.
+  // A failed disk makes its zone unhealthy only while a placement group still uses it.
   return (
     failedDisks.size === 0 ||
     ![...map.groups.values()].some(({ slots }) => slots.some((id) => failedDisks.has(id)))
   );
 }
 
-/** True if the node keeps restarting, and has not yet stayed up long enough to be used (C3). */
+/** True if the node keeps restarting, and has not yet run long enough to be marked up. */
 function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
   if (sighting.downs <= RESTARTS_FORGIVEN) return false;
   if (input.nowMs - sighting.restartedMs > input.heartbeatTimeoutMs) return false;
   return holdDownLeftMs(sighting, input.steadyMs) > 0;
 }
 
-/** How much longer a down node must send uninterrupted heartbeats before it counts as up (C3). */
+/**
+ * How much longer a down node must send uninterrupted heartbeats before it counts as up (C3). The
+ * required time is `steadyMs` after one outage, and doubles with each further one.
+ */
 export function holdDownLeftMs(
   { downs, lastSeenMs, steadySinceMs, isOnlySuspected }: NodeSighting,
   steadyMs: number,
@@ -172,7 +175,10 @@ export function holdDownLeftMs(
   return Math.max(0, holdDownMs - (lastSeenMs - steadySinceMs));
 }
 
-/** Adopts reported disk states. A disk stays `fenced` or `lost` until its node registers again. */
+/**
+ * Plans commands that copy disk states from heartbeats into the cluster map. A disk that is
+ * `fenced` (after an I/O error) or `lost` stays so until its node registers again.
+ */
 function planDisks({ map, sightings }: ControlInput): PlannedCommand[] {
   const commands: PlannedCommand[] = [];
   for (const { heartbeat } of sightings.values()) {
@@ -202,7 +208,7 @@ export function planPlacement(map: ClusterMap, facts: PlacementFacts): PlannedCo
     ...DEFAULT_GROUP_PLAN_OPTIONS,
     ...facts,
     oneZoneClasses: [...STORAGE_CLASSES.keys()].filter((name) => spreadOf(name) === 'one-zone'),
-    // Empty, because the curator verifies and removes drained placement groups itself.
+    // Report no placement group as drained: the curator finds and removes empty ones itself.
     drainedGroups: new Set(),
   });
   const commands: PlannedCommand[] = [];

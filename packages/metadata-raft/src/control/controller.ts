@@ -13,7 +13,7 @@ import { PlacementControl } from './placement-control';
 import { Planner } from './planner';
 
 const ROUND_MS = 500;
-/** A control loop run this late means that the process stalled, so heartbeats may be unread. */
+/** A control loop this late was stalled and may have missed heartbeats, so timeouts restart. */
 const STALL_MS = 1_000;
 /** Delay before probing a disconnected node: a dying process may still have its port open. */
 const PROBE_DELAY_MS = 20;
@@ -36,8 +36,8 @@ export interface ControllerOptions {
 }
 
 /**
- * The control loop of the root leader. It decides on a state that a quorum has just confirmed, so a
- * leader that is cut off marks no node down.
+ * The cluster's control loop, run by the root Raft group's leader. It confirms its leadership with
+ * a quorum before deciding, so a partitioned leader cannot mark healthy nodes down.
  */
 export class Controller {
   readonly #options: ControllerOptions;
@@ -48,11 +48,11 @@ export class Controller {
   #registeredMs: ReadonlyMap<string, number> = new Map();
   /** Ids of the storage processes that refused a connection since the control loop last ran. */
   #ended = new Set<string>();
-  /** The storage nodes found unresponsive when their zone's metadata node last went silent. */
+  /** Result of the last probe of storage nodes, sent when their whole zone seemed to be down. */
   #probed: ControlInput['probed'];
   /** Callers that wait for the next iteration of the control loop to start and finish. */
   #waiting: (() => void)[] = [];
-  /** Callers that have awaited a control loop iteration, and now wait for placement planning. */
+  /** Resolves the `runRound` calls that now only wait for placement group planning to finish. */
   #waitingForPlan: (() => void)[] = [];
   readonly #planner: Planner;
   readonly #placement: PlacementControl;
@@ -180,8 +180,8 @@ export class Controller {
     this.#lastRoundMs = startedMs;
     if (this.#listeningSinceMs === null) {
       monitor.clear();
-      // Probe the storage nodes, which may have died with the last leader. Skip that right after
-      // startup, when they may still be opening their disks.
+      // We just became leader. The outage that took the old leader may have hit storage nodes too,
+      // so probe them, except right after startup, when they may still be opening their disks.
       if (startedMs - this.#createdMs > this.#options.heartbeatTimeoutMs) {
         for (const { nodeId } of root.commands.state.all('node')) this.suspect(nodeId, 0);
       }
@@ -226,7 +226,7 @@ export class Controller {
     return this.#registeredMs;
   }
 
-  /** If `plan` returns any commands, confirms our leadership, plans again and proposes them. */
+  /** Proposes the commands that `plan` returns, once a quorum confirms that we still lead. */
   async #carryOut(plan: () => readonly PlannedCommand[]): Promise<void> {
     if (plan().length === 0) return;
     await this.#options.root.confirm();

@@ -6,12 +6,12 @@ export interface NodeSighting {
   readonly lastSeenMs: number;
   /** Start of the present series of heartbeats without a gap. */
   readonly steadySinceMs: number;
-  /** When the first heartbeat after the last restart arrived; -Infinity without a restart. */
+  /** When the storage node's first heartbeat since its restart arrived; -Infinity if no restart. */
   readonly restartedMs: number;
   /** The node's recent flaps: times it was marked down, or restarted before it timed out. */
   readonly downs: number;
   readonly lastDownMs: number;
-  /** True if marked down by a probe, not a heartbeat timeout. It may then return without delay. */
+  /** True if marked down by a probe, not a heartbeat timeout. No hold-down time applies then. */
   readonly isOnlySuspected?: boolean;
 }
 
@@ -48,7 +48,7 @@ export class NodeMonitor {
       return;
     }
     const isRestart = previous.heartbeat.incarnation !== heartbeat.incarnation;
-    // A restart counts as a flap, unless the same outage already got the node marked down.
+    // If the node was marked down since its last heartbeat, this outage is already counted.
     const isCounted = previous.lastDownMs > previous.lastSeenMs;
     const flaps =
       isRestart && !isCounted && !isStopping(previous) ? countDown(previous, nowMs) : previous;
@@ -62,11 +62,12 @@ export class NodeMonitor {
     });
   }
 
-  /** Records that a node was marked down. Each flap makes it wait longer to be marked up again. */
+  /** Records that a node was marked down: after a failed probe if `isOnlySuspected`. */
   noteDown(nodeId: string, nowMs: number, { isOnlySuspected = false } = {}): void {
     const sighting = this.#sightings.get(nodeId);
     if (sighting === undefined) return;
-    // The outage is already counted if a heartbeat has shown that the node restarted.
+    // Count each outage only once towards flap detection. If `lastDownMs` lies within the current
+    // unbroken run of heartbeats, this one was counted when a heartbeat revealed the restart.
     const isCounted = !isOnlySuspected && sighting.lastDownMs >= sighting.steadySinceMs;
     const count =
       isCounted || isStopping(sighting) ? { lastDownMs: nowMs } : countDown(sighting, nowMs);

@@ -11,7 +11,7 @@ export interface NodeRegistrationOptions {
   readonly client: MetadataAdministration;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called if this node's name is registered with a different Raft log. The node must stop. */
+  /** Called if the cluster has another Raft log id on record for this node, which must stop. */
   readonly onRefused: (error: unknown) => void;
 }
 

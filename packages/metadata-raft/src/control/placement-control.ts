@@ -18,7 +18,7 @@ export interface PlacementControlOptions {
   readonly root: Pick<GroupEndpoint<RootCommandSet>, 'commands' | 'confirm' | 'nowMs'>;
   readonly planner: Pick<Planner, 'plan'>;
   readonly propose: (command: PlannedCommand) => Promise<void>;
-  /** Downtime after which a node's shard slots move, unless its entire zone is down. */
+  /** Downtime after which a node's shards are rebuilt elsewhere, unless its whole zone is down. */
   readonly nodeGraceMs: number;
   readonly clock: Clock;
 }
@@ -64,8 +64,9 @@ export class PlacementControl {
     const input = this.#input();
     if (input === null) return;
     const plan = await planner.plan(input.map, input.facts);
-    // Discard the plan if nodes or disks changed meanwhile: it could seal placement groups that
-    // must take the writes in a new outage. Each command checks for placement group changes itself.
+    // Discard the plan if nodes or disks changed meanwhile: after a new outage, it could close the
+    // placement groups that can still take writes. Changes to the placement groups need no check
+    // here, because each planned command detects them when it is applied.
     if (!isSameHardware(input.map, root.commands.state.map())) return;
     this.#rested = plan.length === 0 ? input : null;
     // Run one command kind at a time, so that new placement groups open before old ones are sealed.

@@ -35,20 +35,21 @@ export class Planner {
     } catch (error) {
       if (this.#running !== running) throw new StoreError('NOT_LEADER', {}, error);
       this.stop();
-      // Risk stalling Raft on the main thread: without new placement groups, writes could stop.
+      // Fall back to planning on the main thread. That may stall Raft, but without new placement
+      // groups, writes could stop.
       this.#logger.error({ error }, 'the thread of the planner failed; planning without it');
       return planPlacement(map, facts);
     }
   }
 
-  /** Stops the thread when this node is no longer leader. The next plan starts a new one. */
+  /** Stops the worker thread that plans data placement. It restarts on demand. */
   stop(): void {
     this.#running?.thread.close();
     this.#running = null;
   }
 }
 
-/** Returns the thread's request handler, which caches placement groups between requests. */
+/** Creates the planner thread's handler. A request carries only changed placement groups. */
 export function createPlanHandler(): (request: PlanRequest) => PlannedCommand[] {
   let groups = new Map<number, PlacementGroup>();
   return ({ map, changed, removed, facts }) => {

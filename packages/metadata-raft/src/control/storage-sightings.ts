@@ -3,7 +3,7 @@ import type { StorageSighting } from '@azimuth/records';
 import { holdDownLeftMs } from './control-plan';
 import type { ControlInput } from './control-plan';
 
-/** Reports each storage node's last heartbeat, and how long until a returned one is marked up. */
+/** Reports each storage node's last heartbeat, and any wait before it is marked up again. */
 export function storageSightings({
   map,
   sightings,

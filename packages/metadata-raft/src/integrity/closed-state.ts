@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { FileSystem } from '@azimuth/common';
 
 /**
- * Returns the path of the clean-shutdown marker. State machines are written without sync, so one
- * that was not closed may have lost any write. A boot id could not detect that, because a disk can
- * lose power while the machine keeps running.
+ * Returns the path of the clean-shutdown marker. State machines are written without sync, so
+ * without the marker they may have lost any write. That holds even if the machine has not rebooted,
+ * because a disk can lose power on its own.
  */
 function markPath(dataDirectory: string): string {
   return join(dataDirectory, 'state.closed');

@@ -6,7 +6,7 @@ const FINDINGS_MAX = 50;
 /** Minimum time between rebuilds of a replica. If it diverges sooner, rebuilding does not help. */
 const REBUILD_INTERVAL_MS = 10 * 60_000;
 
-/** Records the corruption that this process found. Survives in-process metadata node restarts. */
+/** Records the corruption that the metadata node has found since this process started. */
 export class FindingsLog {
   readonly #clock: Clock;
   readonly #counts = new Map<Finding['problem'], number>();
@@ -17,7 +17,7 @@ export class FindingsLog {
     this.#clock = clock;
   }
 
-  /** The last findings, newest last. */
+  /** The most recent corruption reports, newest last. */
   get list(): readonly MetadataFinding[] {
     return this.#findings;
   }
@@ -33,7 +33,7 @@ export class FindingsLog {
     this.#counts.set(finding.problem, this.count(finding.problem) + 1);
   }
 
-  /** Rate-limits rebuilds: false if `group` was rebuilt recently, else records this rebuild. */
+  /** Rate-limits rebuilding a Raft replica from peers. A true result counts as a rebuild. */
   mayRebuild(group: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     const lastMs = this.#rebuiltMs.get(group);

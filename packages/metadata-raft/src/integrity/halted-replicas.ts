@@ -8,8 +8,8 @@ export type Replicas = ReadonlyMap<
 >;
 
 /**
- * Returns the voters that have applied log entry `index` if they are a majority, else none. A
- * replica that failed to apply this entry is then faulty, and must be rebuilt from them.
+ * Returns the voters that have applied log entry `index` if they are a majority, else none. Such a
+ * majority proves that a replica which hit an error on this entry is faulty, and must be rebuilt.
  */
 export function majorityPast(index: number, replicas: Replicas, voterCount: number): string[] {
   const past = [...replicas].filter(([, { lastApplied }]) => lastApplied >= index);

@@ -16,14 +16,14 @@ import { planVotes, VOTERS_WAIT_MS } from './vote-plan';
 import type { GroupVote } from './vote-plan';
 
 const ROUND_MS = 1_000;
-/** Seconds between handshakes, which record each peer's log index to detect a later rollback. */
+/** One-second rounds between polls of the peers' log indexes, which reveal a later rollback. */
 const ROUNDS_PER_HANDSHAKE = 5;
 /**
  * Scales the interval between peer handshakes with cluster size: it is multiplied by `ceil(members
  * / NODES_PER_HANDSHAKE)`.
  */
 const NODES_PER_HANDSHAKE = 5;
-/** Seconds between rollback checks with peers when idle. Long, as each opens a TLS connection. */
+/** One-second rounds between peer handshakes when idle. Many, as each opens a TLS connection. */
 const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
 const POLL_INTERVAL_MS = 100;
 
@@ -53,7 +53,7 @@ export interface HistoryGuardOptions {
   >;
   /** The newest root Raft log position known to this process's other services or their disks. */
   readonly seen: SeenHistory;
-  /** Sums the commit indexes of Raft groups hosted elsewhere, to notice when they commit (H6). */
+  /** Sums the commit indexes of the Raft groups that have no replica on this node. */
   readonly commitsElsewhere: () => number;
   readonly handshakes: Pick<HandshakeClient, 'exchange' | 'disconnect'>;
   /** Receives the handshake of each peer whose `root` log has not diverged from ours. */
@@ -92,12 +92,13 @@ export class HistoryGuard {
   readonly #loggedMessages = new Set<string>();
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
-  /** Each index group's last committed entry, saved across restarts because Raft forgets it. */
+  /** Each index group's last committed entry. Persisted, to detect a later leader that lacks it. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
   /**
-   * The startup task that denies our vote to candidates whose log is behind a reachable peer's
-   * (H3). Comparing with our own log is not enough, as it may have been restored from an old copy.
+   * The startup task that learns how far the reachable peers' logs go, so that we vote for no
+   * candidate behind them (H3). Raft's usual comparison with our own log is not enough, as ours may
+   * have been restored from an old copy.
    */
   #electing: Promise<void> | null = null;
   /**
@@ -107,11 +108,11 @@ export class HistoryGuard {
   #historyAtStart: History | null = null;
   #roundCount = 0;
   /**
-   * True if this node was busy or the sole voter since it last polled its peers. If not, it polls
-   * less often.
+   * Selects the shorter interval for polling peers. Set when Raft is not idle or this node is the
+   * only voter, and cleared by each poll.
    */
   #wasActive = false;
-  /** The sum of the index groups' commit indexes when `#mark` last ran, to detect new commits. */
+  /** The last recorded sum of the index groups' commit indexes. A change means new commits. */
   #markedSum = 0;
   #isMarking = false;
 
@@ -129,7 +130,7 @@ export class HistoryGuard {
     this.#rounds = new JobRunner(
       [
         { name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
-        // A separate job, so that a hanging peer cannot delay persisting the commit indexes.
+        // Handshakes get their own job, so a hung peer cannot delay the `history` job's writes.
         {
           name: 'greetings',
           intervalMs: ROUND_MS,
@@ -154,10 +155,7 @@ export class HistoryGuard {
     return this.#fences.has('older-than-disks');
   }
 
-  /**
-   * False if this node's metadata was found to be outdated or diverged, or until peers confirm
-   * after startup that it was not restored from an older copy.
-   */
+  /** True once peers confirm that our metadata is no old copy, unless found stale or diverged. */
   get isTrusted(): boolean {
     return !this.isFenced && this.#historyAtStart === null;
   }
@@ -231,7 +229,10 @@ export class HistoryGuard {
     return !this.#fences.has('stale') && !this.#forked.has(peer);
   }
 
-  /** False, permanently, once a leader's message contradicts a committed entry (H5). */
+  /**
+   * Whether to process a Raft message. Always false once a leader has proved to lack an entry that
+   * this node knows is committed, since following it would lose data (H5).
+   */
   admits(group: string, node: RaftNode, message: Message): boolean {
     if (this.#fences.has('contradicted')) return false;
     const committed = group === 'root' ? this.#keptEnd : this.#committed.get(group);
@@ -251,7 +252,7 @@ export class HistoryGuard {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
     } else {
-      // Only log: a handshake from another cluster must not stop a node of a multi-server cluster.
+      // Another cluster claims this address. Ours has other members that rely on us, so only log.
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
       this.#logOnce({ clusterId, hint }, message);
@@ -260,7 +261,7 @@ export class HistoryGuard {
   }
 
   /**
-   * Returns a function to call before each request of a session. It throws UNAVAILABLE if this node
+   * Returns a check to run before each of a client's requests. It throws UNAVAILABLE if this node
    * was rolled back, or lacks entries of the root Raft log that the client has seen (H2, H4).
    *
    * @param seen the client's log position. Default: the latest that this process knew at startup.
@@ -301,7 +302,7 @@ export class HistoryGuard {
     return { ...(applied.index >= this.#kept.index ? applied : this.#kept), peers };
   }
 
-  /** Returns what is persisted to detect a rollback: how far each Raft group has committed. */
+  /** Returns each Raft group's commit position, saved to detect if its log later reverts. */
   #record(): History {
     for (const { group, committed } of this.#options.driver.logs()) {
       const isNewer = committed.index > (this.#committed.get(group)?.index ?? 0);
@@ -354,7 +355,10 @@ export class HistoryGuard {
     this.#options.handshakes.disconnect();
   }
 
-  /** Hands our root log position to the roles that save it on their disks to detect rollbacks. */
+  /**
+   * Shares our position in the `root` Raft log with the rest of this server, which saves it on its
+   * disks. A log that later ends before that position was restored from an old copy.
+   */
   #publish(): void {
     const { root, seen } = this.#options;
     if (this.isFenced || !includes(this.#history(), seen.current)) return;
@@ -363,9 +367,10 @@ export class HistoryGuard {
   }
 
   /**
-   * Appends a marker to the `root` Raft log if another Raft group has committed since the last one.
-   * A disk restored to an older state is detected only by its `root` log, which object writes would
-   * otherwise never advance (H6). Never rejects.
+   * Appends a no-op to the `root` Raft log if another Raft group has committed since the last
+   * no-op. Nodes compare only `root` logs to detect a disk restored from an old copy. Object writes
+   * go to other logs, so a copy that lacks only those would otherwise look current (H6). Never
+   * rejects.
    */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;
@@ -392,16 +397,16 @@ export class HistoryGuard {
   }
 
   /**
-   * A restarted node may have lost log entries. So until it has caught up, this lets it vote only
-   * for candidates whose log is as new as its peers report (H3).
+   * A restarted node may have lost log entries. So until it has caught up, it votes only for
+   * candidates whose log reaches a floor, which this raises to the position that peers report (H3).
    */
   async #raiseFloors(): Promise<void> {
     const { driver, clock } = this.#options;
     const { signal } = this.#stop;
     const startedMs = clock.monotonicMs();
     const held = new Map<string, GroupVote>();
-    // Whether this node lost log entries. Decided only once: the evidence is a short root log,
-    // which may catch up while the index groups' logs still lack entries.
+    // True if this node lost entries: its root Raft log is shorter than a peer once saw it. Decided
+    // only once, as that log may catch up while the other groups' logs still lack entries.
     let isRolledBack: boolean | undefined;
     const atStart = this.handshake();
     while (!signal.aborted && !this.#fences.has('stale')) {
@@ -423,7 +428,8 @@ export class HistoryGuard {
         if (vote.blockedBy.length > 0 && peers.length > 0) this.#logBlocked(vote.blockedBy);
       }
       if ([...votes.values()].every(({ isReached }) => isReached)) {
-        // Resume normal voting, also in Raft groups that left this node and may come back.
+        // Lift the voting restrictions that guard against a rolled-back log. Include the Raft
+        // groups that have left this node, as they may come back.
         for (const group of held.keys()) driver.setVoteFloor(group, NO_FLOOR);
         break;
       }

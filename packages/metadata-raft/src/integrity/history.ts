@@ -14,7 +14,10 @@ export function isForked(a: History, b: History): boolean {
   return ofA !== undefined && ofB !== undefined && !isSame(ofA, ofB);
 }
 
-/** True if Raft log `history` contains all of `part`, or is from a later disaster recovery. */
+/**
+ * True if the Raft log `history` contains all entries of `part`. If a disaster recovery separates
+ * them, true if `history` is the later one, since a recovery supersedes all earlier logs.
+ */
 export function includes(history: History, part: History): boolean {
   const recoveries = recoveryEpochOf(history) - recoveryEpochOf(part);
   if (recoveries !== 0) return recoveries > 0;
@@ -30,19 +33,20 @@ export function isSuperseded(own: Handshake, other: Handshake): boolean {
 }
 
 /**
- * True if the local node (`own`) was rolled back and cannot catch up with `other` through Raft. If
- * their logs have forked, exactly one is stale: usually the one whose branch starts at the lower
- * index. The latest term or index proves nothing, as a rolled-back node keeps raising both.
+ * True if the local node (`own`) was reverted to older data and cannot catch up with `other`
+ * through Raft. If their logs have forked, this holds for exactly one of the two. A higher last
+ * term or index does not decide which, as a reverted node keeps raising both.
  */
 export function isStale(own: Handshake, other: Handshake): boolean {
   if (own.recoveryEpoch !== other.recoveryEpoch) return isSuperseded(own, other);
   if (!isForked(own.history, other.history)) {
-    // A sole voter wrote every committed entry, so a peer that knows more proves a rollback.
+    // As the sole voter, we wrote every committed entry. If a peer has more, we have lost some.
     return own.isAlone && other.history.index > lastIndexOf(own);
   }
   if (own.isAlone !== other.isAlone) return own.isAlone;
-  // Compare each log's first term after the fork. A rolled-back node lost entries, so its term
-  // starts at the lower index. At equal indexes, the node whose term began later counts as stale.
+  // The logs have diverged, so compare the first term in each that the other lacks. A rolled-back
+  // node began that term on a shortened log, and so at the lower index. At equal indexes, the node
+  // whose term began later counts as stale.
   const ours = branchOf(own.history, other.history);
   const theirs = branchOf(other.history, own.history);
   return ours.index === theirs.index
@@ -69,17 +73,18 @@ export function wasFurther(own: Handshake, responses: readonly Handshake[]): boo
   return remembered.some(([nodeId, index]) => nodeId === own.nodeId && index > lastIndexOf(own));
 }
 
-/** A Raft group's peers, which a starting node asks whether it lost log entries before it votes. */
+/** The peers in one Raft group that a starting node consults to detect that it lost log entries. */
 export interface GuardedGroup {
   readonly voters: readonly string[];
-  /** The nodes to which `root` has reassigned the group. Empty if this node still hosts it. */
+  /** The nodes to which this Raft group was reassigned. Empty if this node still hosts it. */
   readonly newHosts: readonly string[];
 }
 
 /**
- * Returns the Raft groups in which a starting node, before it votes, asks its peers whether it has
- * lost log entries. They include groups that it should host but lacks, where it may have voted
- * before, and groups moved to other nodes, whose leftover replicas could elect a second leader.
+ * Returns the Raft groups in which a starting node must not vote until it has asked its peers
+ * whether it lost log entries. Besides the groups that it hosts, these are:
+ * - groups assigned to it whose log it lacks, since it may have voted there before losing the log;
+ * - groups moved to other nodes, since their leftover replicas could elect a second leader.
  */
 export function groupsToGuard(
   own: Handshake,
@@ -104,7 +109,7 @@ export function groupsToGuard(
 }
 
 /**
- * Returns `floor`, the log position that a leader of `group` needs to lack no committed entry.
+ * Returns `floor`: any log that reaches this position has all of `group`'s committed entries.
  *
  * @param committed the newest entry that any node has ever reported as committed
  */
@@ -116,12 +121,13 @@ export function floorOf(
   const logs = responses.flatMap((response) => response.logs.filter((log) => log.group === group));
   const dropped = responses.map((response) => new Map(response.dropped).get(group) ?? committed);
   const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
-  // A peer may not know yet that its last entries are committed, so `floor` must cover them all.
+  // A peer may not know yet that its last entries are committed, so `floor` must reach the end of
+  // its log. Learners and peers with a corrupt log (`canLead` is false) do not count.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
 }
 
-/** Returns the start of the first Raft term in `history` after the last one shared with `other`. */
+/** Returns where `history` diverges from `other`: the start of its first unshared Raft term. */
 function branchOf(history: History, other: History): Pick<Epoch, 'index' | 'startedMs'> {
   const shared = history.epochs.findLastIndex((a) => other.epochs.some((b) => isSame(a, b)));
   return history.epochs[shared + 1] ?? { index: Infinity, startedMs: 0 };

@@ -32,7 +32,7 @@ export interface IntegrityGuardOptions {
     MetadataDriver,
     'rebuildReplica' | 'isRunning' | 'verifyLog' | 'verifySnapshots' | 'verifyVotes'
   >;
-  /** Everything that this node stores is read once in each period. */
+  /** The scrub period: all data on this node is read and verified once in this time. */
   readonly periodMs: number;
   readonly findings: FindingsLog;
   /** Returns the statuses of the other voters, omitting those that do not respond. */
@@ -52,9 +52,9 @@ export interface IntegrityGuardOptions {
  *    it acknowledged may exist on only one other disk.
  * G3 A replica cannot vote while it recovers lost data. So, to keep a quorum, a node starts no such
  *    repair while a replica of another node is damaged.
- * G4 A replica that has halted at an entry which a majority has applied counts as outvoted.
- * G5 So does a replica with a corrupt file, if two other voters exist. It publishes its damage
- *    before it checks its peers, so two replicas are never dropped at once.
+ * G4 A replica that fails to apply an entry which a majority has applied counts as outvoted.
+ * G5 So does a replica with a corrupt file, if two other voters exist. It reports its own damage
+ *    before it checks its peers for theirs (G3), so two replicas are never dropped at once.
  */
 export class IntegrityGuard {
   readonly #options: IntegrityGuardOptions;
@@ -160,7 +160,10 @@ export class IntegrityGuard {
     await group.skipEntry(entry);
   }
 
-  /** If a majority applied the entry that halted us, gives up leading and returns true (G4). */
+  /**
+   * Returns true if this replica failed to apply a log entry that a majority has applied (G4). If
+   * it is the leader, it then hands the leadership to a member of that majority.
+   */
   async #stepDownIfLeftBehind(
     endpoint: AnyEndpoint,
     peers: readonly MetadataStatus[],
@@ -190,7 +193,7 @@ export class IntegrityGuard {
     );
   }
 
-  /** Reads back all records of each Raft group that is due, so its replicas can be compared. */
+  /** Runs the periodic full read of each Raft group's records, by which replicas are compared. */
   async scanStates(): Promise<void> {
     for (const { name, machine } of this.#options.endpoints()) {
       if (this.#isIdleAndDue(name, machine.lastApplied())) machine.stateScan.begin();
@@ -227,7 +230,7 @@ export class IntegrityGuard {
     await driver.rebuildReplica(group);
   }
 
-  /** True once per `periodMs` while a Raft group's applied `index` does not change. */
+  /** True, once per `periodMs`, if a Raft group is idle: its applied `index` has not changed. */
   #isIdleAndDue(name: string, index: number): boolean {
     const { clock, periodMs } = this.#options;
     const nowMs = clock.monotonicMs();

@@ -15,12 +15,12 @@ export interface PeerSession {
 }
 
 /**
- * Decides how a node with an empty log directory starts. If it is set to bootstrap but a peer has
- * committed entries, the node may have lost its disk, and with it votes and acknowledged entries.
- * It then does not vote until it has caught up. If no peer responds, `whenEmpty` applies.
+ * Decides how a node with an empty Raft log directory starts: normally as set in `whenEmpty`, also
+ * if no peer responds. But if it is set to bootstrap and a peer has committed entries, it may have
+ * lost its disk, with its votes and acknowledged entries. It then does not vote until caught up.
  *
  * @throws StoreError ALREADY_EXISTS if the root group records an earlier log of this node. The
- *   operator must then replace the node under another name, or set `rejoin`.
+ *   operator must then replace the node under another name, or set `whenEmpty` to `rejoin`.
  */
 export async function meaningOfEmptyLog(
   { nodeId, whenEmpty }: { readonly nodeId: string; readonly whenEmpty: EmptyLog },
@@ -44,7 +44,7 @@ export async function meaningOfEmptyLog(
   return isKnown ? 'rejoin' : 'bootstrap';
 }
 
-/** Returns the statuses of the peers that respond in time and do not refuse. */
+/** Fetches the peers' statuses, omitting peers that time out or return an error. */
 export async function statusesOf(peers: readonly PeerSession[]): Promise<MetadataStatus[]> {
   const body = encodeRecord({ kind: 'status' } satisfies SessionRequest);
   const poll = async (peer: PeerSession): Promise<MetadataStatus[]> => {

@@ -4,7 +4,7 @@ import type { ReplicaIntegrity, StateMark } from '@azimuth/records';
 export type ReplicaVerdict =
   /** No other replica is known to have a different state. */
   | { readonly kind: 'agrees' }
-  /** A majority of all voters has another state than this replica. */
+  /** At log index `index`, a majority of voters agree on a state that this replica lacks. */
   | { readonly kind: 'outvoted'; readonly index: number }
   /** This replica agrees with a majority. The listed ones do not, and will find out themselves. */
   | { readonly kind: 'others'; readonly index: number; readonly nodeIds: readonly NodeId[] }

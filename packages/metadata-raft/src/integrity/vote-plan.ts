@@ -1,6 +1,7 @@
 /**
- * Decides how up to date a candidate's log must be to get a restarted node's vote (`HistoryGuard`,
- * H3). Pure. See "A vote floor" in docs/decisions/0025-old-copies.md.
+ * A restarted node may have lost log entries, so its own log cannot tell which candidates are up to
+ * date. This module computes the log position that a candidate needs for the node's vote. Pure. See
+ * `HistoryGuard` (H3), and "A vote floor" in docs/decisions/0025-old-copies.md.
  */
 import { ABSTAIN, isAtLeast, NO_FLOOR } from '@azimuth/raft';
 import type { LogPosition } from '@azimuth/raft';
@@ -9,19 +10,19 @@ import type { Handshake, History } from '@azimuth/records';
 import { floorOf, groupsToGuard, hasForgotten } from './history';
 import type { GuardedGroup } from './history';
 
-/** How long a starting node waits for the other voters before it votes without their response. */
+/** How long a starting node delays voting to wait for peers to report their log positions. */
 export const VOTERS_WAIT_MS = 5_000;
 /**
- * How long a starting node waits before voting in a two-voter Raft group. If it was restored to an
- * older state, the group may have a third voter that it has forgotten and has yet to hear of.
+ * How long a starting node waits before voting in a two-voter Raft group. If its data was restored
+ * from an old copy, it may have forgotten a third voter. The wait lets that voter make contact.
  */
 const UNKNOWN_VOTER_WAIT_MS = 1_500;
 
-/** What a starting node knows after one round of handshakes. */
+/** What a starting node knows of its own and its peers' Raft logs, to decide how it may vote. */
 export interface VoteEvidence {
   readonly own: Handshake;
   readonly peers: readonly Handshake[];
-  /** The newest `root` log position known at startup from sources other than the replica itself. */
+  /** How far the `root` log is known to have reached, by evidence kept outside that log. */
   readonly seen: History;
   /** True if, at startup, a peer remembered this node's `root` log as longer than it is. */
   readonly isRolledBack: boolean;
@@ -29,13 +30,13 @@ export interface VoteEvidence {
   readonly waitedMs: number;
 }
 
-/** Which candidates a restarted node may vote for in one Raft group, in case it lost entries. */
+/** Limits a restarted node's votes in one Raft group, as its log may be an old, restored copy. */
 export interface GroupVote {
   /** The newest entry that any peer has reported as committed. */
   readonly committed: LogPosition;
   /** The minimum last log position that a candidate needs for this node's vote. */
   readonly floor: LogPosition;
-  /** True once this node's log has caught up after the restart, so that it may vote normally. */
+  /** True once this node has regained any entries lost in a restart, and may vote normally. */
   readonly isReached: boolean;
   /** Unreachable voters that must answer before this node, restored from an old copy, votes. */
   readonly blockedBy: readonly string[];
@@ -49,8 +50,9 @@ const UNDECIDED: GroupVote = {
 };
 
 /**
- * Recomputes each Raft group's vote floor: the log position that a candidate needs for this node's
- * vote, in case this node has lost committed entries. Skips groups whose local log has reached it.
+ * Recomputes each Raft group's vote floor. This node may have lost committed entries, so it votes
+ * only for candidates whose log reaches that floor, a position reported by its peers. Skips groups
+ * whose local log has already caught up with the floor.
  */
 export function planVotes(
   previous: ReadonlyMap<string, GroupVote>,
@@ -65,8 +67,9 @@ export function planVotes(
     const { committed, floor: known } = floorOf(group, before.committed, peers);
     const { isInformed, blockedBy = [] } = assess(group, guarded, evidence);
     const floor = isInformed ? known : ABSTAIN;
-    // Stop restricting this node's votes once its log reaches `floor`, which its peers reported.
-    // Reaching their previous report suffices, because under load they are always slightly ahead.
+    // A restarted node may have lost entries, so it votes freely only once its log has caught up
+    // with `floor`, the position that its peers report. Their previous report (`before.floor`)
+    // suffices, because under load the newest is always slightly ahead.
     const isReached = isAtLeast(last, floor) || isAtLeast(last, before.floor);
     votes.set(group, { committed, floor, isReached, blockedBy });
   }
@@ -74,8 +77,8 @@ export function planVotes(
 }
 
 /**
- * Decides whether this node has heard from enough voters to vote safely. If logs were rolled back,
- * as by a volume restore, only an unreachable voter may still have some committed entries.
+ * Decides whether this node has heard from enough voters to vote safely. After logs were rolled
+ * back, as by a volume restore, an unreachable voter might hold the last copy of a committed entry.
  */
 function assess(
   group: string,

@@ -2,10 +2,9 @@
 import { holdsGroup, isStaying } from '@azimuth/records';
 import type { GroupMembership, MetadataNodeEntry, MetadataStatus } from '@azimuth/records';
 
-/** Most log entries by which a learner may lag to be promoted. Its Raft leader checks again. */
+/** A learner is proposed as a voter only if it lags by at most this many log entries. */
 const BEHIND_MAX = 1_024;
 
-/** A Raft group's status, as reported by its leader. */
 export interface GroupView {
   readonly group: string;
   readonly leader: string;
@@ -23,7 +22,7 @@ export interface MetadataPlanInput {
   readonly spareBytes: ReadonlyMap<string, number>;
   /** Nodes that have been unresponsive for `nodeGraceMs`, so that their replicas are reassigned. */
   readonly gone: ReadonlySet<string>;
-  /** The groups whose leader responded. */
+  /** The Raft groups whose leader responded. */
   readonly groups: readonly GroupView[];
   /** Total number of Raft groups, including `root`. */
   readonly groupCount: number;
@@ -31,7 +30,7 @@ export interface MetadataPlanInput {
   readonly isSteady: boolean;
 }
 
-/** Returns one view for each group, from the leader with the latest term. */
+/** Returns each Raft group's state as its leader reports it. Of two leaders, the newer wins. */
 export function viewsOf(statuses: readonly MetadataStatus[]): GroupView[] {
   const views = new Map<string, GroupView>();
   for (const { nodeId, groups } of statuses) {
@@ -51,7 +50,7 @@ export function hostsOf(nodes: readonly MetadataNodeEntry[], group: string): str
     .map(({ nodeId }) => nodeId);
 }
 
-/** True if a Raft group has exactly its target voters, and no membership change is pending. */
+/** True if a Raft group's voters are exactly the nodes assigned to it, with no change pending. */
 export function isAtRest(nodes: readonly MetadataNodeEntry[], view: GroupView): boolean {
   const { isSettled, voters, learners } = view.membership;
   const isComplete = isSettled && isSameSet(voters, hostsOf(nodes, view.group));

@@ -21,8 +21,9 @@ interface Host {
 }
 
 /**
- * Assigns index groups to metadata nodes, and returns the node records that change. Until a node
- * joins just to host index groups, this is a no-op: every `root` voter hosts every group.
+ * Assigns the Raft groups of the object index to metadata nodes, and returns the changed nodes. By
+ * default, each voter of the cluster-wide `root` Raft group hosts every index group. So this does
+ * nothing until a node is added that hosts index groups without voting in `root`.
  *
  * A1 In each zone, a group has as many replicas as `root` has voters, to survive the same outages.
  * A2 A replica moves within its zone if its node is removed, or is silent for `nodeGraceMs`.
@@ -57,7 +58,7 @@ export function planHosts(input: MetadataPlanInput): MetadataNodeEntry[] {
   return changed();
 }
 
-/** Assigns an index group to `seats` nodes of a zone, preferring its current hosts (A1, A2). */
+/** Picks `seats` nodes of `zone` to host the index group `name`, preferring its current hosts. */
 function fillSeats(input: MetadataPlanInput, name: string, zone: readonly Host[], seats: number) {
   const view = input.groups.find(({ group }) => group === name);
   const rankOf = ({ node, groups }: Host): number => {

@@ -19,7 +19,8 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
 
 /**
  * Opens the Raft replicas assigned to this node, and deletes those that have moved away.
- * K1 A node opens an empty replica of each assigned group, unless a split will create it.
+ * K1 A newly assigned group starts as an empty replica, unless it is about to be split off from a
+ *    group on this node, which creates the replica.
  * K2 Our copy of the assignments may be stale, so the group's leader must confirm a deletion.
  */
 export async function keepReplicas(options: KeepReplicasOptions): Promise<void> {

@@ -24,8 +24,8 @@ export function isHeldByOthers(
   if (newest === undefined || newest.term < tail.term) return false;
   const { voters, members, isSettled } = newest.membership;
   if (!isSettled) return false;
-  // The leader's own `matchIndex` counts only synced entries, so it may understate its log. If our
-  // last entry (`tail`) is from the leader's term, the leader wrote it, and so has it.
+  // Find out how much of this node's log the leader has. If our last entry (`tail`) is from the
+  // leader's term, it has all of it, even if its `matchIndex` (synced entries only) is lower.
   const isOwn = newest.term === tail.term;
   const own = members.find(({ nodeId }) => nodeId === newest.leader);
   const end = isOwn ? tail.index : (own?.matchIndex ?? tail.index);

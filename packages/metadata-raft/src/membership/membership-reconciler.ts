@@ -45,9 +45,10 @@ export interface MembershipReconcilerOptions extends SweepOptions, KeepReplicasO
 }
 
 /**
- * Drives the Raft groups towards the layout recorded in `root`. On the root leader, it splits index
- * groups and changes members and leaders; it persists nothing, so a new leader simply continues. On
- * every node, it cleans up after splits, and opens and deletes replicas.
+ * Drives all Raft groups towards the desired layout, which the root Raft group stores. On that
+ * group's leader, it splits object index groups and changes members and leaders. It keeps no
+ * durable state of its own, so a new leader simply continues. On every node, it cleans up after
+ * splits, and opens and deletes replicas.
  */
 export class MembershipReconciler {
   readonly #options: MembershipReconcilerOptions;
@@ -56,7 +57,7 @@ export class MembershipReconciler {
   #steadySinceMs = 0;
   #splitWaitsFor: string | null = null;
   #unresponsiveSinceMs = new Map<string, number>();
-  /** Summed commit indexes of the Raft groups not hosted here, to notice when they commit. */
+  /** The sum of the commit indexes of the Raft groups that have no replica on this node. */
   commitsElsewhere = 0;
 
   constructor(options: MembershipReconcilerOptions) {
@@ -85,7 +86,7 @@ export class MembershipReconciler {
     return this.#rounds.close();
   }
 
-  /** Changes metadata nodes or index groups. @throws StoreError NOT_LEADER, INVALID_ARGUMENT */
+  /** Handles a Raft membership or split request. @throws StoreError NOT_LEADER, INVALID_ARGUMENT */
   async onIntent({
     intent,
     isDryRun,
@@ -102,7 +103,7 @@ export class MembershipReconciler {
     const { state } = root.commands;
     const nodes = state.metadataNodes();
     const { zones, indexGroups } = state.map().settings;
-    // All servers of a zone offer to host index groups. Ignore offers once the zone has enough.
+    // `if-wanted`: a server volunteers to host index groups. Decline if its zone has enough hosts.
     const isOffer = intent.kind === 'change' && intent.hosts === 'if-wanted';
     if (isOffer && !intent.add.every(({ zone }) => wantsIndexHost(nodes, zone, indexGroups)))
       return { lines: [] };
@@ -153,8 +154,8 @@ export class MembershipReconciler {
     const spareBytes = new Map(
       statuses.map(({ nodeId: id, volume }) => [id, volume.freeBytes - volume.neededBytes]),
     );
-    // The replicas of `gone` nodes are reassigned. Exclude zones that are entirely down, or the
-    // first node to return would be assigned all of its zone's replicas.
+    // Nodes that stay down count as `gone`, and their replicas are reassigned. Nodes of a zone that
+    // is entirely down do not count, or the first to return would get all of the zone's replicas.
     const zones = new Set(statuses.map(({ zone }) => zone));
     const gone = this.#goneOf(
       state.nodes.filter((node) => !spareBytes.has(node.nodeId) && zones.has(node.zone)),
@@ -164,7 +165,7 @@ export class MembershipReconciler {
     await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, state.nodes)));
   }
 
-  /** Returns the nodes that have been unresponsive for the grace period under this root leader. */
+  /** Returns the nodes that this process has seen unresponsive for at least `nodeGraceMs`. */
   #goneOf(unresponsive: readonly MetadataNodeEntry[]): Set<string> {
     const { clock, nodeGraceMs } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -211,8 +212,8 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // Record the split only once the new index group serves a read, which proves that a majority of
-    // its replicas have its state.
+    // The result is unused: serving any read proves that a majority of the new index group's
+    // replicas have its state. Only then may the root group record the split.
     await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;

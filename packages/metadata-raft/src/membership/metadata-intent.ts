@@ -2,7 +2,7 @@ import { countEach, counted, StoreError } from '@azimuth/common';
 import { isIndexHost, METADATA_NODES_MAX } from '@azimuth/records';
 import type { MetadataIntent, MetadataNodeAddress, MetadataNodeEntry } from '@azimuth/records';
 
-/** The metadata node records that an operator's request changes, and the lines to print. */
+/** The effect of an operator's request: metadata nodes to store or remove, and text to print. */
 export interface IntentPlan {
   readonly put: readonly MetadataNodeEntry[];
   readonly remove: readonly string[];
@@ -34,7 +34,6 @@ export function planIntent(
   }
   const voters = nodes.filter((node) => !isIndexHost(node));
   const plan = planChange(voters, intent, alive, zones);
-  // If a new `root` voter already hosts index groups, keep its entry and change only its state.
   const promote = (node: MetadataNodeEntry): MetadataNodeEntry => {
     const host = hostOf(node.nodeId);
     if (host?.state === 'draining') refuse(`${host.nodeId} is leaving`);
@@ -138,7 +137,7 @@ function planChange(
     return { put: [], remove: [], lines: ['this change is already in progress'] };
   if (busy !== undefined) {
     if (isTakenBack(nodes, add.length, remove)) return planCancel(nodes, remove);
-    // While a node is joining or leaving, allow only swaps, so that a stuck node can be replaced.
+    // During another change, allow only one-for-one replacements, to get rid of a stuck node.
     if (add.length !== remove.length) {
       refuse(`a change is in progress: ${busy.nodeId} is ${busy.state}`);
     }
@@ -165,7 +164,7 @@ function planChange(
   };
 }
 
-/** False for a joining node that has not registered yet, and so is in no Raft configuration. */
+/** False for a joining node that has never registered (no `incarnation`) and so is not in Raft. */
 function isKnown({ state, incarnation }: MetadataNodeEntry): boolean {
   return state !== 'joining' || incarnation !== null;
 }

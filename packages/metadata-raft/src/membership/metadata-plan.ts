@@ -60,9 +60,9 @@ function nextMembers(input: MetadataPlanInput, view: GroupView): MetadataStep | 
   const step = { kind: 'members' as const, group, expectedIndex };
   const outside = input.nodes.filter(({ nodeId }) => !voters.includes(nodeId));
   const newcomers = outside.filter(({ nodeId }) => target.includes(nodeId));
-  // Nodes that vote only in index groups still need the state of `root`, so they are its learners.
+  // Nodes that only host the object index still need the root group's state, so become learners.
   const followers = group === 'root' ? outside.filter(isIndexHost) : [];
-  // Leave out nodes that have never registered, since they may not be running.
+  // A node that has never registered may not be running, so it must not become a learner.
   const knownOf = (some: readonly MetadataNodeEntry[]): string[] =>
     some.filter(({ incarnation }) => incarnation !== null).map(({ nodeId }) => nodeId);
   const wanted = knownOf([...newcomers, ...followers]);
@@ -109,7 +109,7 @@ function moveAway(input: MetadataPlanInput, view: GroupView): MetadataStep | nul
 }
 
 function evenOut(input: MetadataPlanInput): MetadataStep | null {
-  // Do not balance a single index group: sharing a leader node with `root` saves heartbeats.
+  // With one index group, do not spread the leaders: one node leading both saves heartbeats.
   if (input.groups.filter(({ group }) => group !== 'root').length < 2) return null;
   if (input.groups.length < input.groupCount) return null;
   for (const view of input.groups) {

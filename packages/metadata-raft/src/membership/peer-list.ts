@@ -50,7 +50,7 @@ export class PeerList {
     return this.#peers;
   }
 
-  /** True if this peer list is newer than the `root` state as of log index `index`. */
+  /** True if this peer list was taken from the root Raft group after log index `index`. */
   isAheadOf(index: number): boolean {
     return index < this.#index;
   }
@@ -59,7 +59,7 @@ export class PeerList {
    * Replaces the peer list with `nodes`, the root Raft group's list as of log index `index`.
    * Returns false, and does nothing, if that list is empty, older than ours, or the same.
    *
-   * @param isReplayed true when the list may be from before this node's startup.
+   * @param isReplayed true if the list may predate our startup, so configured addresses may win
    */
   follow(nodes: readonly RaftPeer[], index: number, isReplayed: boolean): boolean {
     const peers = nodes.map((node) => this.#addressOf(node, isReplayed));
@@ -76,8 +76,8 @@ export class PeerList {
   }
 
   /**
-   * Replaces our node list with a peer's, but keeps the nodes in `voters`. The peer's Raft history
-   * may have diverged from ours, and we need our own voters to elect a leader.
+   * Like `follow`, for a node list from a peer, but keeps the nodes in `voters`. The peer's Raft
+   * history may have diverged from ours, and we need our own voters to elect a leader.
    */
   learn(nodes: readonly RaftPeer[], index: number, voters: readonly string[]): boolean {
     const kept = this.#peers.filter(({ nodeId }) => voters.includes(nodeId));

@@ -11,7 +11,7 @@ import * as z from 'zod';
 import { meaningOfEmptyLog } from '../integrity/lost-log';
 import { waitUntilHeldByOthers } from './log-holders';
 
-/** How long to wait for the peers to elect a leader and catch up with this node's log. */
+/** How long to wait until the peers have elected a leader and hold all of this node's log. */
 const HOLDERS_TIMEOUT_MS = 10_000;
 const HANDSHAKE_TIMEOUT_MS = 2_000;
 const handshakeResponseSchema = z.object({ result: handshakeSchema });
@@ -44,7 +44,7 @@ export async function resolveEmptyLog(
   }
 }
 
-/** Asks whether the other nodes have the entries that the rebuild of a replica would drop. */
+/** True if a majority of `group`, without this node, has our Raft log up to `tail`. */
 export async function confirmLogIsReplicated(
   options: PeerQueryOptions,
   peers: readonly RaftPeer[],
@@ -63,7 +63,7 @@ export async function confirmLogIsReplicated(
 
 /**
  * Exchanges handshakes with the peers. It reuses connections, because TLS setup is slow under load.
- * It accepts any node id at an address, because all ids change in a restore.
+ * It accepts any node id at an address, because restoring a metadata backup changes all node ids.
  */
 export class HandshakeClient {
   readonly #options: PeerQueryOptions;
@@ -103,7 +103,7 @@ export class HandshakeClient {
   }
 }
 
-/** Opens sessions to all `peers` except this node. */
+/** Connects to all `peers` but this node. `accepted: 'any'` skips verifying their node ids. */
 function openPeerSessions(
   options: PeerQueryOptions,
   peers: readonly RaftPeer[],

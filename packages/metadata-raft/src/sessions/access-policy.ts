@@ -76,17 +76,17 @@ const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   ['SweepGroup', []],
 ]);
 
-/** The kinds of documents that only operators may set. */
+/** The kinds of cluster-wide JSON records that only operators may write. */
 const OPERATOR_DOCUMENTS = [PAUSED_JOB, RECOVERY, RECOVERY_WINDOW, PENDING_WINDOW, REVOCATION];
 
-/** Roles that may read identities: to verify signatures, check key policies, re-encrypt secrets. */
+/** The node roles that may read IAM records, such as users and access keys. */
 const READS_IDENTITIES: readonly Role[] = ['gateway', 'replication', 'admin'];
 
 /** The requests that only some roles may send. */
 const CALLERS: Partial<Record<SessionRequest['kind'], readonly Role[]>> = {
   lead: ['metadata'],
   members: ['metadata'],
-  // Other roles may not send handshakes, because a forged one could make a node stop serving.
+  // A forged handshake (`greet`) could convince a node that its data is stale, and so stop it.
   greet: ['metadata', 'admin'],
   intent: ['admin'],
   skip: ['admin'],
@@ -119,7 +119,7 @@ export function checkAccess(request: SessionRequest, peer: PeerIdentity): void {
   }
 }
 
-/** Rejects a gateway's command on a lease or event consumer that belongs to another role. */
+/** Rejects a gateway's command on a lease or event consumer of another service. */
 function checkGatewayScope(command: string, args: unknown): void {
   const { name, consumer } = (args ?? {}) as { name?: unknown; consumer?: unknown };
   const isOthers =
@@ -129,14 +129,14 @@ function checkGatewayScope(command: string, args: unknown): void {
   if (isOthers) throw new StoreError('PERMISSION_DENIED', { command, role: 'gateway' });
 }
 
-/** Rejects a command on a document, lease or event consumer that the caller may not change. */
+/** Rejects a command if the caller's role may not change the particular record that it names. */
 function checkScope({ name: command, args }: Command, { role, nodeId }: PeerIdentity): void {
   if (role === 'gateway') checkGatewayScope(command, args);
   if (command !== 'SetDocument') return;
   const name = String((args as { name?: unknown } | undefined)?.name);
   if (role === 'gateway' && name.startsWith(`${BACKUP_DOCUMENT}/`))
     throw new StoreError('PERMISSION_DENIED', { command, role });
-  // A replication worker may write only the document that says which root encryption keys it has.
+  // A replication worker may write only its own report of the root encryption keys it holds.
   const isAllowed =
     role === 'replication'
       ? name === `root-key-report/${role}/${nodeId}`

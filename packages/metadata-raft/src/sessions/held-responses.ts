@@ -3,8 +3,9 @@ import { SCAN_HOLD_MS } from '@azimuth/records';
 import type { Command, IndexQueries } from '@azimuth/records';
 
 /**
- * Delays the responses to a bucket's writes while each index group takes a snapshot for a scan. So
- * the snapshots together never contain a client's later write without its earlier one.
+ * Makes the snapshots of a bucket scan causally consistent. Each index group takes its own, at a
+ * slightly different time, so responses to the bucket's writes are delayed meanwhile. A write that
+ * missed one snapshot is thus acknowledged too late for the client's next write to be in another.
  */
 export class HeldResponses {
   readonly #clock: Clock;

@@ -2,21 +2,20 @@ import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
 /** Window for measuring thread load. It is long enough to average out bursts of background work. */
 export const LOAD_SAMPLE_MS = 2_000;
-/** Cap on the small-object data that a busy node keeps in its metadata instead of in blobs. */
+/** Cap on the small-object bytes that stay inline because the node is too busy to move them out. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
 
 export interface BodyKeeper {
-  /** True when the thread of the node has no time to spare. */
   readonly isBusy: boolean;
-  /** The free space level that a majority of the group's replicas have. */
+  /** How plentiful free disk space is on a majority of the Raft group's replicas. */
   readonly spaceLevel: SpaceLevel;
   readonly volume: VolumeStatus;
   readonly indexGroups: number;
 }
 
 /**
- * Returns how many bytes of small objects a Raft group may keep inline: normally `wantedBytes`.
- * Moving the excess to storage nodes is expensive, so a busy node with spare space keeps more.
+ * Returns how many bytes of small objects a Raft group may store in its metadata before they move
+ * to storage nodes: `wantedBytes`, or more if the node is too busy to move them and has space.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
   if (!node.isBusy || node.spaceLevel !== 'ample') return wantedBytes;

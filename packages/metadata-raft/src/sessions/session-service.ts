@@ -57,7 +57,7 @@ const RANGE_WAIT_MS_MAX = 10_000;
 const WATCH_MS_MAX = 10_000;
 /** Long polls time out at multiples of this interval, so that many share one ReadIndex round. */
 const WATCH_GRID_MS = 2_000;
-/** Added to watch timers. One that fired early would cost another wait and ReadIndex round. */
+/** Added to a long poll's timer, because if that fired early, the poll would have to repeat. */
 const TIMER_SLACK_MS = 5;
 /** How long a stopping storage node waits for all gateways to learn that it is stopping. */
 const STOP_SETTLE_MS_MAX = 250;
@@ -157,7 +157,8 @@ export class SessionService {
       mapVersion: () => options.root.commands.state.counters.mapVersion,
     });
     options.root.group.onLeadershipChange(({ role, term }) => {
-      // After a failover, let watch clients reconnect before assuming that all have seen a change.
+      // Some commands respond only once all watching gateways have seen their change. A new leader
+      // knows no watchers yet, so it must give them time to reconnect.
       if (role === 'leader' && term > 1) this.#watchers.lead();
     });
   }
@@ -168,7 +169,7 @@ export class SessionService {
       const request = decodeRequest(body);
       checkAccess(request, peer);
       if (!DIAGNOSES.has(request.kind)) admit?.();
-      // Watches wait most of their time, so they have their own limit.
+      // Watches are long polls and mostly idle, so they have a separate concurrency limit.
       if (request.kind === 'watch') return await this.#watchBounded(request, peer);
       if (this.#requests >= REQUESTS_MAX) throw new StoreError('OVERLOADED');
       this.#requests += 1;
@@ -257,8 +258,9 @@ export class SessionService {
         return queryRoot(root.commands.state, name as RootQueryName, args as never);
       }
       const endpoint = this.#indexEndpoint(group);
-      // Delay write acknowledgements from now on. Otherwise a write could be acknowledged during
-      // the ReadIndex round below, and yet be missing from the snapshot that `OpenScan` takes.
+      // `OpenScan` snapshots each index group separately. Delay write acknowledgements, starting
+      // before the ReadIndex round below. Otherwise a client's write could miss this snapshot while
+      // its next write appears in that of another group.
       if (name === 'OpenScan') this.#held.hold(args as never);
       await endpoint.confirm();
       const { commands, machine } = endpoint;
@@ -268,8 +270,8 @@ export class SessionService {
         endpoint.requireReadable();
         const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
         const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
-        // Avoid a needless await: if entries apply during it, we cannot report the log index of the
-        // read, which backups need.
+        // Await only if needed. Raft entries can be applied during an await, and then we cannot
+        // tell `onRead` which log index the result reflects.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
         return result;
@@ -290,7 +292,7 @@ export class SessionService {
     };
   }
 
-  /** Waits to run a range query; call the result when done. @throws StoreError OVERLOADED */
+  /** Acquires a range query permit; returns its release function. @throws StoreError OVERLOADED */
   async #awaitRange(sender: string | undefined): Promise<() => void> {
     const late = new AbortController();
     const cancel = this.#options.clock.schedule(RANGE_WAIT_MS_MAX, () => late.abort());
@@ -317,7 +319,7 @@ export class SessionService {
     }
   }
 
-  /** For a corruption error, starts a rebuild and returns UNAVAILABLE. Others pass unchanged. */
+  /** Maps a read's STATE_CORRUPT error to UNAVAILABLE, and starts rebuilding the local replica. */
   #afterRead(group: string, error: unknown): unknown {
     if (!hasCode(error, 'STATE_CORRUPT')) return error;
     this.#options.onCorrupt(group, error);
@@ -327,7 +329,7 @@ export class SessionService {
   async #watchBounded(request: RequestOf<'watch'>, peer: PeerIdentity): Promise<Buffer> {
     if (this.#watches >= WATCHES_MAX) throw new StoreError('OVERLOADED');
     this.#watches += 1;
-    // Identify a watching gateway by its session's `peer` object, as certificates may be shared.
+    // Note the gateway's map version by session (`peer`), as gateways may share a certificate.
     if (peer.role === 'gateway') this.#watchers.hear(peer, request.since);
     try {
       const { waitedMs, ...changes } = await this.#watch(request);
@@ -358,7 +360,7 @@ export class SessionService {
     for (;;) {
       const waitableMs = deadlineMs - clock.monotonicMs();
       const isCurrent = isInitialized(commands) && commands.state.counters.mapVersion === since;
-      // `isLeader` may be stale. That is safe, because `confirm` checks with a quorum below.
+      // A stale `isLeader` affects only this wait: `confirm` asks a quorum before we respond.
       if (waitableMs > 0 && isCurrent && root.isLeader)
         await this.#nextChange(waitableMs + TIMER_SLACK_MS);
       const waitedMs = Math.floor(clock.monotonicMs() - arrivedMs);
@@ -393,8 +395,8 @@ export class SessionService {
     const { root, monitor, clock } = this.#options;
     if (!root.isLeader) throw root.notLeader();
     monitor.hear(heartbeat, clock.monotonicMs());
-    // A new leader may not have applied the node's registration yet, so it assumes that there is
-    // one. Waiting for a quorum instead would delay heartbeats and make nodes look unresponsive.
+    // A new leader may not have applied the node's registration yet, so assume it is registered.
+    // Waiting to catch up would delay the heartbeat and make the node look unresponsive.
     if (!root.group.status().isTermApplied) return { isRegistered: true };
     const node = root.commands.state.get('node', heartbeat.nodeId);
     return {

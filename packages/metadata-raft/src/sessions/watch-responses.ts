@@ -27,7 +27,7 @@ export class WatchResponses {
   /** Limits the bytes of watch responses sent per event loop iteration. */
   readonly #turn = new FairSemaphore({ permits: TURN_BYTES, share: 1 });
   readonly #kept = new Map<string, EncodedChanges>();
-  /** The map for which the cache is valid. Every watched change creates a new map object. */
+  /** The cluster map for which the responses in `#kept` were encoded. A new map clears them. */
   #keptFor: ClusterMap | null = null;
 
   constructor(clock: Clock) {
@@ -46,7 +46,7 @@ export class WatchResponses {
     });
   }
 
-  /** Encodes the response to one of `watches` open watches, after a delay if load is high. */
+  /** Encodes one response. Throttles if sending it to all `watches` clients takes many bytes. */
   async respond(
     { map, ...changes }: EncodedChanges,
     fields: Omit<WatchResult, 'kind' | 'version'>,
@@ -58,7 +58,7 @@ export class WatchResponses {
       this.#clock.schedule(0, await this.#turn.acquire(changes.kind, costBytes));
     const result = { ...changes, ...fields, ...(map && { map: null }) };
     const response = encodeResponse(result);
-    // `map` is already MessagePack. It replaces its null placeholder, the response's last byte.
+    // `map` is already encoded, so splice it in for the `null` in the response's last byte.
     return map === null ? response : Buffer.concat([response.subarray(0, -1), map]);
   }
 }

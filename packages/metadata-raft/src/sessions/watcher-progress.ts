@@ -3,7 +3,7 @@ import type { Clock } from '@azimuth/common';
 /** A client that has not polled for cluster map changes for this long counts as gone. */
 const WATCHER_IDLE_MS_MAX = 3_000;
 const SETTLE_MS_MAX = 1_000;
-/** How long a new leader allows for the watch clients of the old leader to reconnect to it. */
+/** How long a new leader lets watch clients reconnect before assuming that it knows them all. */
 const GATHER_MS = 1_250;
 
 interface Progress {
@@ -49,12 +49,12 @@ export class WatcherProgress {
     this.#release(watcher, since);
   }
 
-  /** Stops waiting for a watcher whose session has ended. */
+  /** Drops a disconnected watcher, so that nobody waits for it to see a cluster map change. */
   forget(watcher: object): void {
     if (this.#watchers.delete(watcher)) this.#release(watcher, Infinity);
   }
 
-  /** Call on becoming leader. Delays `settled` until watchers have had time to reconnect (W2). */
+  /** Call on becoming leader. Starts a grace period for the old leader's watchers to reconnect. */
   lead(): void {
     this.#gatheredMs = this.#clock.monotonicMs() + GATHER_MS;
   }
@@ -86,7 +86,7 @@ export class WatcherProgress {
     });
   }
 
-  /** Notes that `watcher` has map version `since`, and wakes callers that waited only for that. */
+  /** Stops waiting for `watcher` to receive cluster map versions up to `since`. */
   #release(watcher: object, since: number): void {
     for (const waiting of [...this.#waiting]) {
       if (since < waiting.version) continue;

@@ -24,11 +24,12 @@ export type SplitStep =
   | { readonly kind: 'wait'; readonly reason: string };
 
 /**
- * Plans the next step of splitting index groups; null when there are enough of them.
+ * Plans the next step of splitting index groups; null when there are enough of them. In a split,
+ * each replica of a Raft group (the parent) clones its state into a new group (the child).
  *
  * P1 One group splits at a time, and only while all its replicas can clone it.
- * P2 Every split is eventually recorded in `root`. A recorded split is repeated if disaster
- *    recovery has lost it from the parent's log.
+ * P2 Every split is eventually recorded in the `root` Raft group. A recorded split is repeated if
+ *    disaster recovery has lost it from the parent's log.
  * P3 No group splits while an empty group, left by release 1.0.0, has its child's name. The empty
  *    group would take over half of the keys, and report their blobs as unreferenced.
  */
@@ -51,8 +52,8 @@ export function planSplit(input: SplitPlanInput): SplitStep | null {
 }
 
 /**
- * Returns why a split must wait if its new index group's name is taken (P3), else null. That can
- * happen because release 1.0.0 created empty index groups when `indexGroups` was raised.
+ * Returns a reason to wait if the index group that this split would create already exists (P3),
+ * else null. Release 1.0.0 left such groups, empty, when the setting `indexGroups` was raised.
  */
 function strangerOf({ groups }: SplitPlanInput, split: number): string | null {
   const { child } = groupsOfSplit(split);

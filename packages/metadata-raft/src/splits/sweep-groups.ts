@@ -18,8 +18,8 @@ export interface SweepOptions {
 }
 
 /**
- * In the index groups that this node leads, deletes the records that a split moved to a child
- * group. It waits until `root` has recorded the split: a majority of nodes then has the child.
+ * In the index groups that this node leads, deletes the records that a split moved to a new group.
+ * Skips a split until the root Raft group records it, which means a majority has the new group.
  *
  * @throws StoreError as `GroupEndpoint.propose`. The next call resumes the work.
  */

@@ -10,15 +10,15 @@ export interface UsageAccess {
 
 /** A pending read of an account's usage, shared by concurrent callers. */
 interface Batch {
-  /** The buckets whose usage is summed, by id. Each caller adds the bucket of its request. */
+  /** The buckets whose usage is summed, by bucket id. */
   readonly buckets: Map<string, Pick<BucketRecord, 'bucketId'>>;
   nowMs: number;
   readonly usage: Promise<MeteredUsage>;
 }
 
 /**
- * Reads account usage. A read sums up to 10,000 buckets, so each account has at most one in flight.
- * Callers that arrive meanwhile share the next one, and so see all commits before their call.
+ * Reads account usage. Each account has at most one read in flight, as it may cover 10,000 buckets.
+ * Callers that arrive meanwhile share the next read, and so see all earlier commits.
  */
 export class AccountUsage {
   readonly #access: UsageAccess;
@@ -32,7 +32,7 @@ export class AccountUsage {
     this.#access = access;
   }
 
-  /** Sums the usage of the owner's buckets, with the quota reserved by writes as of `nowMs`. */
+  /** Sums the usage of all buckets of `bucket.owner`, plus quota held for unfinished writes. */
   read(bucket: BucketRecord, nowMs: number): Promise<MeteredUsage> {
     const batch = this.#waiting.get(bucket.owner) ?? this.#open(bucket.owner);
     batch.buckets.set(bucket.bucketId, bucket);

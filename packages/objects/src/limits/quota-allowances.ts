@@ -8,27 +8,27 @@ import type { Quota } from '@azimuth/s3-protocol';
 
 import type { UsageAccess } from './account-usage';
 
-/** With fewer index groups, no quota is reserved in advance: checking each write is cheap. */
+/** With fewer index groups than this, each write queries them all to check the quota. */
 const INDEX_GROUPS_MIN = 4;
 /**
- * How long new writes may use quota that this process reserved in advance. It is well below the
- * reservation's lifetime, so that even a slow write shows in the usage before that ends.
+ * How long new writes may use quota that this process reserved in advance. It is short enough that
+ * even a slow write is counted in the bucket's usage before the reservation expires.
  */
 const SPENDING_MS = RESERVATION_MS / 3;
-/** Minimum time between a process's bulk quota reservations for one bucket. */
+/** How often, at most, this process reserves quota in advance for a bucket's future writes. */
 const REQUEST_INTERVAL_MS = 2_000;
 const WRITES_MIN = 4;
-/** A bulk quota reservation is this multiple of the amount written since the previous one. */
+/** A process reserves quota in advance: this multiple of what it wrote since it last reserved. */
 const DEMAND_FACTOR = 4;
 /**
- * Writes that use quota reserved in advance count twice for a while (A3). So reserving requires
- * ample free quota: this multiple of the new amount, plus a multiple of what is already reserved.
+ * Quota is reserved in advance only if this multiple of the amount is free. Writes against it count
+ * as both reserved and used for a while (A3), which near the limit would reject valid writes.
  */
 const ALLOWANCE_HEADROOM_FACTOR = 1_024;
 const RESERVED_HEADROOM_FACTOR = 16;
 /**
- * A quota also limits metadata bytes, which reservations do not count. So once this fraction of
- * that limit is used, no quota is reserved in advance, and each write is checked on its own.
+ * Once this fraction of a quota's limit on metadata bytes is used, each write is checked on its
+ * own. Reserving quota in advance for many writes does not count metadata, so it could overshoot.
  */
 const METADATA_LOAD_MAX = 1 / 2;
 const NOTHING: Amount = { bytes: 0, versions: 0 };
@@ -51,9 +51,9 @@ interface Writer {
   /** Identifies this process's quota reservation for the bucket. Each renewal reuses it. */
   readonly id: string;
   readonly group: string;
-  /** This process's recent requests for quota. It keeps their sum reserved. */
+  /** The amounts of quota that this process recently asked for. Its reservation is their sum. */
   requested: readonly (Amount & { readonly atMs: number })[];
-  /** The writes since quota was last reserved in bulk. Null while a reservation is in flight. */
+  /** This process's writes since it last reserved quota. Null while it is reserving more. */
   demand: { amount: Amount; writes: number; readonly sinceMs: number } | null;
   allowance: { left: Amount; readonly untilMs: number; readonly limits: readonly Limit[] } | null;
 }
@@ -92,7 +92,7 @@ export class QuotaAllowances {
     );
   }
 
-  /** Deducts a write from pre-reserved quota. If false, the caller must reserve its own. */
+  /** Deducts `growth` from quota reserved in advance. False if the caller must reserve it now. */
   async spend(bucketId: string, growth: Amount, limits: readonly Limit[]): Promise<boolean> {
     const { view, clock } = this.#parts;
     if (view.map().settings.indexGroups < INDEX_GROUPS_MIN) return false;
@@ -129,7 +129,7 @@ export class QuotaAllowances {
       return;
     }
     if (this.#writers.get(bucketId) === writer) this.#writers.delete(bucketId);
-    // Release the expired quota reservation, or it would stay in the bucket's usage record.
+    // If this writer has reserved quota, delete the reservation. Expiry alone leaves it stored.
     if (requested.length > 0)
       metadata.index(group, 'ReserveRoom', { bucketId, id, amount: null }).catch(() => undefined);
   }
@@ -153,8 +153,8 @@ export class QuotaAllowances {
       if (await isFarBelow(limits, amount, nowMs))
         writer.allowance = { left: amount, untilMs: atMs + SPENDING_MS, limits };
     } catch (error) {
-      // Drop the bucket's state, so that its next quota reservation gets a new id. The failed
-      // command may still be applied, and would overwrite a newer reservation with the same id.
+      // Drop the bucket's state, so that its next quota reservation gets a new id. A failed
+      // `ReserveRoom` may still commit late, and would overwrite a newer reservation with its id.
       this.#writers.delete(bucketId);
       if (!(error instanceof StoreError)) throw error;
     } finally {
@@ -172,7 +172,7 @@ export class QuotaAllowances {
   }
 }
 
-/** True if every quota would still have ample headroom after reserving `amount` (A3). */
+/** True if usage is so far below every quota that a multiple of `amount` still fits (A3). */
 async function isFarBelow(limits: readonly Limit[], amount: Amount, nowMs: number) {
   for (const { quota, usage } of limits) {
     const metered = await usage(nowMs);

@@ -18,7 +18,7 @@ import type { Limit } from './quota-allowances';
 
 const ATTEMPTS_MAX = 8;
 const BACKOFF = { baseMs: 10, maxMs: 500 };
-/** Floor for each index group's share of a metadata size quota, since keys spread unevenly. */
+/** An index group's minimum share of a metadata quota. Key skew could fill a tiny one early. */
 const GROUP_BUDGET_BYTES_MIN = 256 * 1024;
 /**
  * Deletes add metadata too (events, delete markers). So that a bucket at its metadata quota can
@@ -43,9 +43,9 @@ export function budgetOf(
 }
 
 /**
- * Refuses a change of a version when the metadata is at its limit.
+ * Refuses a change to an object version if the bucket's or account's metadata quota is used up.
  *
- * @param kind `cleanup` for a change that makes the version no larger
+ * @param kind `cleanup` if the version does not grow. That allows `CLEANUP_FACTOR` times the quota.
  * @throws S3Error QuotaExceeded
  */
 export async function refuseChangeOverQuota(
@@ -57,10 +57,10 @@ export async function refuseChangeOverQuota(
   if ((await metadataLoad(bucket, context)) >= loadMax) throw metadataQuotaExceeded();
 }
 
-/** Which keys a DELETE without a version id may name: any, those with an object, or none. */
+/** The keys that the metadata quota still lets a client DELETE without a version id. */
 export type DeletableKeys = 'any' | 'existing' | 'none';
 
-/** Applies the metadata quota to DELETE, which can add metadata: a delete marker or an event. */
+/** Returns which keys may be deleted under the metadata quota, as a DELETE can add metadata. */
 export async function deletableKeys(
   bucket: BucketRecord,
   context: ObjectContext,
@@ -72,7 +72,7 @@ export async function deletableKeys(
   return addsMarker && load >= CLEANUP_FACTOR ? 'none' : 'existing';
 }
 
-/** Builds the QuotaExceeded error for too much metadata, which a size quota also limits. */
+/** Builds the error for a bucket or account that has used up its quota for metadata. */
 export function metadataQuotaExceeded(): S3Error {
   const message =
     'The quota for metadata is used up. Delete versions or delete markers by their id, abort ' +
@@ -81,7 +81,7 @@ export function metadataQuotaExceeded(): S3Error {
   return new S3Error('QuotaExceeded', {}, { message });
 }
 
-/** Size quotas also cap metadata. Returns the used fraction of the tightest cap, or 0 if none. */
+/** Returns the used fraction of the bucket's or its account's metadata quota, whichever is more. */
 async function metadataLoad(bucket: BucketRecord, context: ObjectContext): Promise<number> {
   const loads = limitsOf(bucket, context)
     .filter(({ quota }) => quota.bytes !== undefined)
@@ -105,8 +105,8 @@ export async function refuseOverQuota(
 }
 
 /**
- * Refuses new delete markers at twice the limit on versions. So a full bucket can still hide each
- * of its keys, but cannot fill the metadata with markers.
+ * Refuses new delete markers once the version count reaches twice its quota. The slack lets a
+ * bucket at its quota still delete each key, and the cap keeps markers from filling the metadata.
  *
  * @throws S3Error QuotaExceeded
  */
@@ -153,7 +153,7 @@ async function commitReserved<Result>(
     const reserved = await metadata
       .index(group, 'ReserveRoom', { ...reservation, amount: growth })
       .catch((error: unknown) => {
-        // Too many writes hold a reservation on the bucket's quota. They end soon, so retry.
+        // This error means that too many writes in flight have reserved quota, so retry later.
         if (hasCode(error, 'INVALID_ARGUMENT')) return null;
         throw error;
       });
@@ -167,7 +167,7 @@ async function commitReserved<Result>(
       mayCommitLater = !isCertainRefusal(error);
       throw error;
     } finally {
-      // Keep the reservation if the outcome is unknown. It expires after a minute.
+      // Release the reserved quota, unless the write may still commit: then it expires in a minute.
       if (!mayCommitLater)
         metadata
           .index(group, 'ReserveRoom', { ...reservation, amount: null })
@@ -177,7 +177,7 @@ async function commitReserved<Result>(
   throw new S3Error('SlowDown');
 }
 
-/** Throws if `growth` exceeds the quota. False if it would only with other writes in flight. */
+/** True if `growth` fits the quota along with other writes in flight. Throws if not even alone. */
 async function fits({ quota, usage }: Limit, growth: Amount, nowMs: number): Promise<boolean> {
   const metered = await usage(nowMs);
   // Count deleted versions kept for recovery too, or a tenant could fill the cluster with them.

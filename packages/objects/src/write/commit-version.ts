@@ -12,8 +12,9 @@ import type { ObjectLocation } from '../object-location';
 import { preserveUncopied } from './preserve-uncopied';
 
 /**
- * How long a commit waits for the import of the object that it replaces. Giving up forces a new
- * upload, so it waits nearly the usual 60 s read timeout of clients and proxies.
+ * While a bucket is imported from another store: how long an overwrite waits for the old object to
+ * be copied here. On timeout the client must upload again, so this is nearly the usual 60 s read
+ * timeout of clients and proxies.
  */
 const IMPORT_WAIT_MS = 50_000;
 
@@ -28,10 +29,10 @@ export interface VersionCommit {
 type CommitArgs = Omit<IndexCommands['CommitVersion']['args'], 'data'>;
 
 /**
- * Makes a version current, through the command that `send` sends. Its bytes are already durable, so
- * a crash before the commit leaves garbage to collect, but never a key without its data.
+ * Makes a version current; `send` submits the metadata command. The version's bytes are already
+ * durable, so a crash before the commit leaves garbage, but never a key without its data.
  *
- * @throws S3Error ConditionalRequestConflict, and as `preserveUncopied` and `writeDecided`.
+ * @throws S3Error ConditionalRequestConflict; the errors of `preserveUncopied` and `writeDecided`.
  */
 export async function commitVersion<Result>(
   { location, draft, precondition }: VersionCommit,
@@ -90,6 +91,6 @@ export async function refuseEarlyAt(
     // P-3: only callers who may list the bucket may learn that the object does not exist.
     await caller.access.require('s3:ListBucket', bucketTarget(location));
   }
-  // This early check only avoids receiving the body (G-15). The commit checks again (C-8).
+  // Fail early, to save the client from uploading the body (G-15). The commit checks again (C-8).
   checkWritePrecondition(precondition, found);
 }

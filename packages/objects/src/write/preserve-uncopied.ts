@@ -10,10 +10,11 @@ const UNCOPIED_APPLY_VERSION = 28;
 
 /**
  * Prepares an overwrite or a delete in a bucket that is being imported. Unless versioning is
- * enabled, it supersedes an object that may not be imported yet, and then never will be. If the
- * bucket keeps replaced objects for recovery, that object is imported first. Otherwise this returns
- * a flag for the write command, which marks the history as incomplete, so that a point-in-time
- * restore does not mistake the key for a new one.
+ * enabled, the write may supersede an object that is not imported yet, and then never will be.
+ *
+ * If the bucket keeps replaced objects for recovery, this imports that object first. Otherwise it
+ * returns a flag for the write command. The flag records that an earlier version may have existed,
+ * so that a point-in-time restore does not mistake the key for a new one.
  *
  * @throws S3Error ServiceUnavailable when the source fails; SlowDown when the copy exceeds `waitMs`
  */

@@ -9,7 +9,7 @@ import type { ObjectLocation } from '../object-location';
 
 export interface ContentSource {
   readonly sizeBytes?: number;
-  /** The plaintext ETag and checksum that another region declares for a ciphertext replica. */
+  /** The original's ETag and checksum, if replication sends data that we cannot decrypt. */
   readonly declared?: Pick<StoredContent, 'etag' | 'checksum'>;
   readonly write: (
     dataPath: DataPath,
@@ -64,9 +64,9 @@ export async function storeContent(
       outagePolicy: outagePolicyOf(bucket),
       spread: spreadOf(storageClass),
       storageClass,
-      // Inline only part 1 in the metadata, or completing a 10,000-part upload would load 80 MB.
+      // Only part 1 may be stored inline in the metadata. Completing an upload loads all its part
+      // records, which would take 80 MB for 10,000 inline parts.
       isBlob: (partNumber ?? 1) > 1 && source.sizeBytes !== 0,
-      // The ETag needs the MD5.
       digests: algorithm === null || algorithm === 'MD5' ? ['MD5'] : ['MD5', algorithm],
       signal,
     },

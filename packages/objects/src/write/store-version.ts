@@ -39,7 +39,7 @@ export type StoredVersion = Readonly<Awaited<ReturnType<typeof storeVersion>>>;
 /**
  * Stores the bytes and the attributes of a new version and makes it the current one. Every write of
  * a whole object uses this function, so encryption, locks, quotas, replication and events apply to
- * all of them. Call `requireWrites` first.
+ * all of them. First check with `requireWrites` that this gateway may accept writes.
  *
  * @throws S3Error as `refuseEarlyAt`, `prepareVersion`, `storeContent` and `commitVersion`;
  *   QuotaExceeded

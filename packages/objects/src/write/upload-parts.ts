@@ -14,7 +14,6 @@ export interface PartIntent {
   readonly partNumber: number;
   readonly source: ContentSource;
   readonly algorithm: ChecksumAlgorithm | null;
-  /** The SSE-C key that the client supplied, if any. */
   readonly customerKey: Buffer | null;
 }
 

@@ -17,8 +17,8 @@ export interface AbsorbingChain<Cause> {
 export function absorptionOf<Cause>(chain: AbsorbingChain<Cause>) {
   const rates = chain.rates.map((row) => new Map(row));
   const endings = chain.endings.map((row) => new Map(row));
-  // `weights[i]` divided by state i's total exit rate is the mean time spent from entering state i
-  // until reaching another of the states that the loop below has not yet removed.
+  // `weights[i]` divided by state i's total exit rate is the mean time from entering state i until
+  // reaching another remaining state. Before any state is removed, that time is 1 / exit rate.
   const weights = chain.rates.map(() => 1);
   for (let out = rates.length - 1; out > 0; out -= 1) {
     const outRates = rates[out] as Map<number, number>;

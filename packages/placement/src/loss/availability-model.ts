@@ -32,8 +32,9 @@ const SECONDS_PER_YEAR = 365.25 * 86_400;
  * nodes: 1e-5 means an availability of 99.999 %.
  *
  * Every request needs a Raft majority. Reads also need k shards. Ordinary writes need two live
- * failure domains, as they can fall back to two copies. Strict writes never fall back, so they need
- * live nodes for all k + m shards. Single-zone objects can be written to any live zone.
+ * failure domains, as they can fall back to two copies. Buckets with the outage policy `strict`
+ * forbid that, so their writes need live nodes for all k + m shards. Single-zone objects can be
+ * written to any live zone.
  */
 export function forecastAvailability(layout: ServiceLayout, rates: OutageRates) {
   const { profile, shardsPerZone, votersPerZone, nodesPerZone, disksPerNode } = layout;
@@ -72,7 +73,10 @@ export function isInOneZone({ shardsPerZone }: Pick<ServiceLayout, 'shardsPerZon
   return shardsPerZone.length > 1 && shardsPerZone.filter((shards) => shards > 0).length === 1;
 }
 
-/** True if `nodes` nodes can hold all k + m shards: at most m each, except in a one-node zone. */
+/**
+ * True if `nodes` nodes can hold all k + m shards, one per disk. If zones have several nodes, each
+ * node may hold at most m, so that the object survives its loss.
+ */
 function fitsInZone(
   { profile, nodesPerZone, disksPerNode }: ServiceLayout,
   nodes: number,
@@ -81,7 +85,7 @@ function fitsInZone(
   return nodes * perNode >= profile.k + profile.m;
 }
 
-/** The probability of each value. */
+/** A discrete probability distribution: maps a count, such as live shards, to its probability. */
 type Chances = ReadonlyMap<number, number>;
 
 interface Outcome {

@@ -42,7 +42,7 @@ export interface OperatingConditions {
   /** Hours until a failed disk or node is replaced, when no other disks can take over. */
   readonly replaceHours: number;
   readonly zoneReplaceHours: number;
-  /** Time until an outage counts as a loss. */
+  /** Hours until an unresponsive disk, node or zone is declared lost. */
   readonly detectHours: number;
   readonly objectBytes: number;
   /** The number of placement groups; null for as many as a real cluster would create. */
@@ -90,7 +90,7 @@ export function profileInOneZone(normal: Profile, hardware: Hardware): Profile |
   const counts = { nodes: evenly(domains, 1), disks: evenly(domains, disks) };
   return (
     profileForCounts(counts, normal, kindOfProfile(normal)) ??
-    // Large bodies are stored as copies when the nodes of the zone allow nothing else.
+    // Fall back to replication if the zone has too few nodes or disks for erasure coding.
     profileForCounts(counts, { k: 1, m: normal.m }, 'replica')
   );
 }
@@ -124,7 +124,7 @@ function forecastPlaced(
   const rates = lossRates(layout, conditions, repairHours);
   return {
     profile: `${profile.k}+${profile.m}`,
-    /** True when the object is in one of several zones and is lost with it (ONEZONE_IA). */
+    /** True if all of an object's shards are in a single zone of a multi-zone cluster. */
     isOneZone,
     shardsPerZone,
     survives: describeLosses(survivedLosses(placedReplicas(layout, nodesPerZone), profile.k)),
@@ -229,11 +229,11 @@ function forecastDurability(
   const layout = { ...placed, shardsPerZone: placed.shardsPerZone.filter((shards) => shards > 0) };
   const object = forecastLoss(layout, rates);
   const withoutZoneLoss = forecastLoss(layout, { ...rates, zoneLosses: 0 });
-  // A zone with more than m shards loses all its placement groups at once, as one event.
+  // If losing a zone loses data, count that once per zone, not once per placement group.
   const isLostWithZone = Math.max(...layout.shardsPerZone) > layout.profile.m;
   const [zoneLosses, single] = isLostWithZone ? [0, withoutZoneLoss] : [rates.zoneLosses, object];
   const group = forecastLoss(layout, { ...rates, zoneLosses, rot: 0 });
-  // Disk failures lose entire placement groups. Silent corruption adds single-object losses.
+  // The loss rate due to bit rot alone: `single` includes bit rot, and `group` does not.
   const byRot = Math.max(0, single.lossPerYear - group.lossPerYear);
   const byZone = isLostWithZone ? zones * rates.zoneLosses : 0;
   const causes = [...object.rateByCause]
@@ -282,8 +282,8 @@ function crossZoneTraffic(
 ) {
   const { k, m } = profile;
   const [own = 0, ...others] = shardsPerZone;
-  // Shards are spread evenly, so on average 1 / zones of them stay in the gateway's zone. We assume
-  // that a one-zone object is written by a gateway in its own zone.
+  // On average, 1 / zones of an object's shards stay in the zone of the gateway that writes it. If
+  // all shards go to a single zone, we assume that the gateway is in that zone too.
   const isOneZone = isInOneZone({ shardsPerZone });
   const write = isOneZone ? 0 : ((k + m) / k) * (1 - 1 / zones);
   const foreign = Math.max(0, k - (own - 1));
@@ -298,9 +298,9 @@ function crossZoneTraffic(
     write,
     /** Cross-zone bytes per byte read. Reads use data shards, or a local replica if any. */
     read: k === 1 && !isOneZone ? Math.max(0, 1 - (k + m) / zones) : 1 - 1 / zones,
-    /** Cross-zone bytes per rebuilt byte when one node reads all k source shards itself. */
+    /** Cross-zone bytes per rebuilt byte if each shard needed from another zone is sent whole. */
     rebuild: foreign,
-    /** Cross-zone bytes per rebuilt byte if each zone first combines its source shards into one. */
+    /** Cross-zone bytes per rebuilt byte if each remote zone needed sends one combined shard. */
     rebuildWithPartialSums: zonesNeeded,
     /** Expected cross-zone bytes per year to rebuild failed disks and nodes. */
     rebuildBytesPerYear: lostDisksPerYear * diskBytes * fill * zonesNeeded,

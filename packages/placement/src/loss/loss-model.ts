@@ -9,7 +9,7 @@ export interface ObjectLayout {
   readonly profile: Profile;
   /** Number of shards in each zone that has any. */
   readonly shardsPerZone: readonly number[];
-  /** The highest number of shards on one node. 1 when there are enough nodes. */
+  /** The most shards of one object that share a node. 1 when there are enough nodes. */
   readonly shardsPerNode: number;
 }
 
@@ -154,7 +154,7 @@ function* zoneTransitions(
   const intact = shards - lost - corrupt;
   yield [rates.diskFailures * intact, withLost(zone, 1, 0), 'disk'];
   yield [rates.diskFailures * corrupt, withLost(zone, 0, 1), 'disk'];
-  // A node holds up to `shardsPerNode` shards. At worst, it loses intact rather than corrupt ones.
+  // Assume the worst: a failed node held `shardsPerNode` shards, as many as possible intact.
   const nodes = Math.ceil((intact + corrupt) / shardsPerNode);
   const fromIntact = Math.min(shardsPerNode, intact);
   const fromCorrupt = Math.min(shardsPerNode - fromIntact, corrupt);

@@ -6,7 +6,7 @@ export interface RaftConfig {
   readonly electionTimeoutTicksMin: number;
   readonly electionTimeoutTicksMax: number;
   readonly heartbeatTicks: number;
-  /** Most entry bytes in one AppendEntries. One entry is always allowed, however large. */
+  /** Limit on the entry bytes in one AppendEntries. A single entry may exceed it. */
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
   /**

@@ -38,7 +38,7 @@ export class LogView {
   /** Entries not yet durable, from `#unstableFrom` on. They override stored ones there. */
   #unstable: Entry[] = [];
   #unstableFrom: LogIndex;
-  /** Entries up to here were handed out for writing and have not been replaced since. */
+  /** Entries up to this index are on disk or being written. Later ones still need a write. */
   #writingTo: LogIndex;
   /** A snapshot that replaces the log and is not yet recorded in the storage. */
   #pendingSnapshot: SnapshotMark | null = null;
@@ -157,7 +157,7 @@ export class LogView {
     this.append(entries.slice(conflict));
   }
 
-  /** The largest index ≤ `index` whose term is ≤ `term`. Skips conflicts after a failed append. */
+  /** The largest index ≤ `index` whose term is ≤ `term`, for Raft's fast log backtracking. */
   lastIndexAtOrBelowTerm(index: LogIndex, term: Term): LogIndex {
     let candidate = Math.min(index, this.lastIndex);
     while (candidate > this.snapshotIndex) {

@@ -65,7 +65,10 @@ export interface AppendEntriesResponse extends Envelope {
   readonly conflictTerm: Term;
   /** True if the follower lost acknowledged entries. The leader must reset its `matchIndex`. */
   readonly logDamaged: boolean;
-  /** Non-zero while the follower rejoins after disk loss, outside quorums. Unique per startup. */
+  /**
+   * Non-zero while the follower is excluded from quorums because it lost its disk. The leader
+   * echoes this value, which is unique per startup, in a heartbeat to readmit the follower.
+   */
   readonly rejoinNonce: number;
 }
 
@@ -77,8 +80,8 @@ export interface Heartbeat extends Envelope {
   /** The latest ReadIndex round. The response repeats this number. */
   readonly readContext: number;
   /**
-   * If non-zero, tells a follower that rejoined after disk loss, and sent this nonce, that it
-   * counts in quorums again. See `readmission.ts`.
+   * A follower that lost its disk sends the leader a random nonce. The leader echoes it here once
+   * that follower counts in quorums again; otherwise 0. See `readmission.ts`.
    */
   readonly rejoinNonce: number;
 }
@@ -98,17 +101,14 @@ export interface TimeoutNow extends Envelope {
   readonly type: 'TimeoutNow';
 }
 
-/**
- * The driver passes this message to the core once every chunk of the snapshot has arrived and is
- * durable. The snapshot's bytes never pass through the core.
- */
+/** Tells a follower that a snapshot, transferred separately, has fully arrived and is durable. */
 export interface InstallSnapshot extends Envelope {
   readonly type: 'InstallSnapshot';
   readonly lastIncludedIndex: LogIndex;
   readonly lastIncludedTerm: Term;
   /**
-   * The configuration at the end of the snapshot. Null in the leader's request to its driver to
-   * send a snapshot.
+   * The group's membership as of `lastIncludedIndex`. Null when the leader's Raft core emits this
+   * message, which only asks its I/O layer to start a snapshot transfer.
    */
   readonly configuration: ConfigurationRecord | null;
 }

@@ -33,7 +33,7 @@ export class Progress {
   snapshotIndex: LogIndex = 0;
   /** Identifies the follower's attempt to rejoin after losing its disk; 0 if there is none. */
   rejoinNonce = 0;
-  /** A follower that lost its disk is left out of quorums until the others commit this index. */
+  /** After losing its disk, the follower counts in no quorum until this index is committed. */
   readmitIndex: LogIndex = 0;
   #isProbeSent = false;
   #inflight: Inflight[] = [];
@@ -77,7 +77,7 @@ export class Progress {
     this.#inflightBytes += sizeBytes;
   }
 
-  /** Handles a successful response. Returns false when it brought no new information. */
+  /** Records that the follower's log matches ours up to `index`. False if that was known. */
   matched(index: LogIndex): boolean {
     const isNew = index > this.matchIndex;
     if (isNew) this.matchIndex = index;
@@ -90,9 +90,9 @@ export class Progress {
   /** Handles a rejected append, whose prevLogIndex was `rejectedIndex`. False if it is stale. */
   rejected(rejectedIndex: LogIndex, lastPossibleMatch: LogIndex): boolean {
     if (this.state === 'snapshot') return false;
-    // The follower acknowledged this entry before. So this is an old message, or the follower lost
-    // entries. An immediate retry could start an endless exchange. The next heartbeat shows which
-    // case it is.
+    // The follower rejects an entry that it acknowledged before: either this message is old, or it
+    // lost entries. Resending the append now could loop forever, so ignore the rejection. The next
+    // heartbeat shows which case it is.
     if (rejectedIndex <= this.matchIndex) return false;
     if (this.state === 'replicate') {
       this.becomeProbe();

@@ -160,9 +160,9 @@ export class RaftNode {
     const state = this.#state;
     state.electionElapsedTicks += 1;
     if (state.role !== 'leader') {
-      // Let the timer run on if we may not campaign. A reset looks like recent contact with a
-      // leader, which makes a node refuse votes. A learner unaware of its promotion could then
-      // block every election.
+      // Do not reset the timer if we may not campaign. After a reset, a node assumes a live leader
+      // and refuses to vote. A learner that has not heard of its promotion to voter would then keep
+      // refusing, although elections may need its vote.
       const isOver = state.electionElapsedTicks >= state.randomizedElectionTimeoutTicks;
       if (isOver && mayCampaign(state)) {
         state.electionElapsedTicks = 0;
@@ -270,7 +270,10 @@ export class RaftNode {
     this.#state.shortage = shortage;
   }
 
-  /** How short of disk space this node is (0: not at all) or, on a leader, its best-off quorum. */
+  /**
+   * This node's disk pressure level: 0 is none, higher is worse. A leader instead returns the
+   * lowest level that a quorum stays within, so that a minority of full disks blocks no writes.
+   */
   get shortage(): number {
     return this.role === 'leader' ? quorumShortage(this.#state) : this.#state.shortage;
   }
@@ -286,7 +289,7 @@ export class RaftNode {
     return log.configurationIndex <= log.commitIndex && log.configuration.outgoing === null;
   }
 
-  /** True when the group needs only heartbeats and appends, as far as this node knows. */
+  /** True if this node knows of no election, membership change, corruption or ailing follower. */
   get isSteady(): boolean {
     const state = this.#state;
     if (this.leader === null || isDamaged(state) || state.leadTransferee !== null) return false;

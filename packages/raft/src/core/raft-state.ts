@@ -32,13 +32,16 @@ export interface RaftState {
   votedFor: NodeId | null;
   /** The index to which a damaged log must be restored before the node votes; 0 if intact. */
   repairIndex: LogIndex;
-  /** The term of the leader that told this damaged node how much log to refetch; 0 if none has. */
+  /** The term in which a leader last set `repairIndex`; 0 if none has. */
   repairTerm: Term;
   /** This log matches the current leader's log up to this index. 0: unknown. */
   agreedIndex: LogIndex;
-  /** Random per startup while the node awaits readmission after disk loss; otherwise 0. */
+  /**
+   * While the node rejoins after disk loss: a random id of this startup, so that messages about an
+   * earlier startup are ignored. Otherwise 0.
+   */
   rejoinNonce: number;
-  /** Local disk pressure, set by the driver: 0 is ample free space, and higher is worse. */
+  /** How short of disk space this node is: 0 is ample free space, and higher is worse. */
   shortage: number;
   /** A candidate's log must reach this to get our vote, in case our own log has lost entries. */
   voteFloor: LogPosition;
@@ -56,7 +59,7 @@ export interface RaftState {
   /** Index of the no-op of this term. */
   termStartIndex: LogIndex;
   uncommittedBytes: number;
-  /** Index of the last configuration entry whose commit this leader has already acted on. */
+  /** Index of the last membership change entry that `settleConfiguration` has processed. */
   settledConfigurationIndex: LogIndex | null;
   lastReadContext: number;
   pendingReads: PendingRead[];
@@ -129,16 +132,17 @@ export function isPromotable(state: RaftState): boolean {
   return isVoterForNow(state) && !isDamaged(state) && state.log.pendingSnapshot === null;
 }
 
-/** True if the node could lead, and its log reaches `voteFloor`, its minimum for any candidate. */
+/** True if the node may start an election. Like any candidate's, its log must reach `voteFloor`. */
 export function mayCampaign(state: RaftState): boolean {
   const { lastTerm: term, lastIndex: index } = state.log;
   return isPromotable(state) && isAtLeast({ term, index }, state.voteFloor);
 }
 
 /**
- * True for a voter, even one whose removal is logged but not known to be committed. It must still
- * campaign: voters that lack the removal entry may need its vote, which their shorter logs cannot
- * get. It then does not count its own vote (Raft thesis, 4.2.2).
+ * True for a voter, even one whose removal is logged but not known to be committed. Such a node may
+ * be the only electable one: peers that lack the removal entry may need its vote, and it refuses
+ * them because their logs are shorter. So it still campaigns, but without counting its own vote
+ * (Raft thesis, 4.2.2).
  */
 function isVoterForNow({ id, log, configuration }: RaftState): boolean {
   if (isVoter(configuration, id)) return true;

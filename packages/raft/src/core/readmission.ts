@@ -11,18 +11,18 @@ import { appendAsLeader, broadcastAppend } from './replication';
  * such a leader, because it has lost its own term.
  *
  * The solution: the leader appends a marker entry. It does not count the follower until the marker
- * is committed by the others alone, with a majority of the full size. A candidate that needs the
- * old vote also needs a vote from that majority. A node that voted for the candidate earlier could
- * not have accepted the marker from this leader, whose term is older. A node that has the marker
- * refuses a candidate without it (paper, 5.4.1). All entries that the follower acknowledged before
- * the loss come before the marker, and are committed with it.
+ * is committed by the others alone, who must be a majority of all voters. A candidate that needs
+ * the old vote also needs a vote from that majority. A node that voted for the candidate earlier
+ * could not have accepted the marker from this leader, whose term is older. A node that has the
+ * marker refuses a candidate without it (Raft paper, 5.4.1). All entries that the follower
+ * acknowledged before the loss come before the marker, and are committed with it.
  *
  * The leader then reports the readmission in its heartbeats. From then on the follower has a term,
  * and is repaired like a node that only lost its log. It votes again once it has all entries that
  * this leader had.
  *
- * The nonce identifies one start of the follower, so messages to or about an earlier startup do not
- * count.
+ * `response.rejoinNonce` identifies one startup of the follower, so messages to or about an earlier
+ * startup do not count.
  */
 export function beginReadmission(
   state: RaftState,

@@ -28,7 +28,7 @@ export type MembershipRefusal =
   | 'no-quorum'
   | 'invalid';
 
-/** How many entries a new voter may be behind. The next AppendEntries brings them. */
+/** Most log entries by which a learner may trail the leader and still be promoted to voter. */
 const BEHIND_MAX = 1_024;
 
 /**

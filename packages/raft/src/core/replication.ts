@@ -167,8 +167,8 @@ export function quorumShortage(state: RaftState): number {
 
 /**
  * Leader: commits the entries that are durable on a quorum, if the last of them is from the current
- * term. Paper, section 5.4.2 and figure 8: an entry of an older term may still be replaced, even
- * when a majority holds it (pitfall 1).
+ * term. An entry of an older term may still be replaced, even when a majority holds it (Raft paper,
+ * section 5.4.2 and figure 8; docs/raft-pitfalls.md, pitfall 1).
  */
 export function advanceCommit(state: RaftState): void {
   const { log } = state;
@@ -177,7 +177,7 @@ export function advanceCommit(state: RaftState): void {
   );
   if (index <= log.commitIndex || index > log.lastIndex) return;
   if (log.term(index) !== state.currentTerm) return;
-  // `uncommittedBytes` counts only this term's entries, all of which are still in the log.
+  // Subtract the newly committed entries. `uncommittedBytes` never counted those of earlier terms.
   for (let at = Math.max(log.commitIndex + 1, state.termStartIndex); at <= index;) {
     const entries = log.slice(at, index + 1, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
     assert(entries.length > 0);
@@ -257,7 +257,8 @@ export function handleHeartbeat(state: RaftState, heartbeat: Heartbeat): void {
       state.repairTerm = heartbeat.term;
       state.repairIndex = Math.max(state.repairIndex, heartbeat.lastLogIndex);
     }
-    // The leader may still count on entries that we lost. Make it resend from our log's end.
+    // We lost log entries that the leader may think we have. Until our log is known to match its
+    // log up to the commit index, send a rejection, so that it resends from our log's end.
     if (state.agreedIndex === 0 || state.agreedIndex < heartbeat.leaderCommit) {
       respondToAppend(state, heartbeat.from, {
         success: false,
@@ -291,8 +292,8 @@ function noteLoss(state: RaftState, heartbeat: Heartbeat): void {
 }
 
 /**
- * Handles the leader's notice that this node counts in quorums again after losing its disk. The
- * node still may not vote until its log has reached the leader's last index.
+ * Handles the leader's notice that it has readmitted this node, which had lost its disk. The node
+ * may vote in elections only once its log has also caught up to the leader's last index.
  */
 function takeReadmission(state: RaftState, heartbeat: Heartbeat): void {
   if (state.rejoinNonce === 0 || heartbeat.rejoinNonce !== state.rejoinNonce) return;

@@ -6,7 +6,7 @@
 import type { LogPosition } from './message';
 
 export const NO_FLOOR: LogPosition = { term: 0, index: 0 };
-/** A log position that no candidate reaches. A node that requires it votes for nobody. */
+/** As the minimum log position for granting a vote, this makes a node reject every candidate. */
 export const ABSTAIN: LogPosition = { term: Infinity, index: Infinity };
 
 /** True if a log that ends at `log` is at least as up-to-date as `floor` (paper, 5.4.1). */

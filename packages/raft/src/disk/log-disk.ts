@@ -36,8 +36,9 @@ export class LogDisk {
     options?: LogDiskOptions,
   ): Promise<LogDisk> {
     const created = await files.mkdir(directory, { recursive: true });
-    // A new directory is durable only once its parent is synced. Treat `directory` and its parent
-    // as new even if they exist: a killed process may have created them without syncing.
+    // A new directory is durable only once its parent is synced. `topLength` is the path length of
+    // the topmost new one. Treat `directory` and its parent as new even if they exist: a killed
+    // process may have created them without syncing.
     const topLength = Math.min(created?.length ?? Infinity, dirname(directory).length);
     for (let at = directory; at.length >= topLength && at !== dirname(at); at = dirname(at)) {
       await syncDirectoryAt(files, dirname(at));
@@ -80,7 +81,7 @@ export class LogDisk {
     await syncDirectoryAt(this.#files, this.#directory);
   }
 
-  /** The path of a file, for `link` and `isLink` of another directory. */
+  /** Returns the path of the file `name` in this directory. */
   addressOf(name: string): string {
     return join(this.#directory, name);
   }

@@ -71,7 +71,7 @@ export class VolumeReserve {
     return this.#level;
   }
 
-  /** True if writing `sizeBytes` leaves enough space for Raft votes, deletions and compactions. */
+  /** True if writing `sizeBytes` leaves the free space that Raft needs to keep running. */
   hasSpaceFor(sizeBytes: number): boolean {
     return this.#space.freeBytes - sizeBytes >= this.#workBytes / 2;
   }
@@ -110,7 +110,7 @@ export class VolumeReserve {
     }
   }
 
-  /** Measures free space. Shrinks the space-reserving ballast file if low, or else regrows it. */
+  /** Measures free space. Shrinks the ballast file if space is short, and otherwise regrows it. */
   async poll(): Promise<void> {
     const { logger } = this.#options;
     const freeBytesBefore = this.#space.freeBytes;
@@ -159,7 +159,7 @@ export class VolumeReserve {
     return this.#reserveBytes + this.#options.snapshotBytes();
   }
 
-  /** Free space kept for ongoing writes. Below it, the file that reserves spare space shrinks. */
+  /** Free space kept for ongoing writes. With less, we release preallocated emergency space. */
   get #workBytes(): number {
     return this.#reserveBytes / 2;
   }

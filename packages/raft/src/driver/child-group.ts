@@ -16,7 +16,7 @@ const EMPTY = { index: 0, term: 0, configuration: configurationRecord(staticConf
 export interface ChildSeed {
   readonly manifest: SnapshotManifest;
   readonly files: readonly KeptFile[];
-  /** The ids of the voters' WALs when the Raft group split. A voter's id changes on disk loss. */
+  /** The id of each voter's WAL at the split. A node that loses its disk gets a new WAL id. */
   readonly incarnations: readonly string[];
   /** The new Raft group's first log entries after the snapshot. See {@link recoveryEntries}. */
   readonly entries: readonly Entry[];
@@ -36,7 +36,8 @@ export function firstWriteOf(
   { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
 ): GroupWrite {
   const { index, term, configuration } = snapshot ?? EMPTY;
-  // Keep the term and vote of any earlier replica on this node, so that it cannot vote twice.
+  // If this node's WAL may have been replaced since the split, keep the term and vote that it holds
+  // for the new group, so that the node cannot vote twice in one term.
   const before = isKnownLog ? INITIAL_HARD_STATE : log.hardState();
   const currentTerm = entries.at(-1)?.term ?? term;
   const hardState =
@@ -45,9 +46,9 @@ export function firstWriteOf(
 }
 
 /**
- * Returns the membership changes that disaster recovery appended to a parent Raft group's log after
- * its split entry at `index`, renumbered for the child's log. The split was not yet applied during
- * the recovery, so without them the child would start with the lost nodes as voters.
+ * Returns the log entries that a new Raft group inherits when it is split off at `index` of `log`.
+ * These are the membership changes that a disaster recovery appended before the split was applied,
+ * renumbered to follow `index`. Without them, the new group would have the lost nodes as voters.
  */
 export function recoveryEntries(log: GroupLog, index: number): Entry[] {
   const entries: Entry[] = [];

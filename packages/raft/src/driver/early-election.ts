@@ -8,11 +8,11 @@ const EARLY_ELECTION_MS = 10;
 /** Stagger between the voters' campaigns, which avoids split votes. */
 const STEP_MS = 50;
 const ROUNDS = [1, 2, 4];
-/** A node with more unapplied entries than this (about 250 ms of work) campaigns last. */
+/** With more unapplied entries (about 250 ms of work), a node lets other voters campaign first. */
 const APPLY_LAG_MAX = 2_000;
 
 /**
- * Schedules staggered campaigns, well before the election timeout, while there is no leader.
+ * Campaigns before the election timeout if there is no leader, each voter at a different time.
  *
  * @param lost the leader that is gone, if any
  */
@@ -26,12 +26,12 @@ export function scheduleEarlyElection(
   // A node with many unapplied entries would be slow to serve as leader, so it campaigns last.
   const isLagging = node.committedEntriesCount > APPLY_LAG_MAX;
   const rank = isLagging ? voters.length : voters.filter((id) => id < node.id).length;
-  // Schedule retries at growing intervals, in case of a split vote or a premature pre-vote.
+  // Retry at growing intervals: the vote may split, or peers may still trust the old leader.
   const { term } = node;
   for (const slowness of ROUNDS) {
     const turn = 2 * voters.length * (slowness - 1) + rank * slowness;
     clock.schedule(EARLY_ELECTION_MS + turn * STEP_MS, () => {
-      // If the term has advanced, an election is under way. Only the last retry may disrupt it.
+      // A newer term means that an election is under way. Disrupt it only in the last of `ROUNDS`.
       if (node.leader === null && (node.term === term || slowness === ROUNDS.at(-1))) campaign();
     });
   }

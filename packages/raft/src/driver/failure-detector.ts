@@ -1,8 +1,9 @@
 import type { NodeId } from '../core/message';
 
 /**
- * Ticks after which a silent peer is no longer presumed dead; Raft's own timeouts apply by then.
- * Suspicion must expire, because a peer that returns as a follower sends other followers nothing.
+ * For how many ticks a peer stays suspected of being dead. Raft's own timeouts take over by then.
+ * Suspicion cannot last until we hear from the peer again: if it returns as a follower, it talks
+ * only to the leader.
  */
 export const SUSPICION_TICKS = 20;
 const LATE_SHARE = 0.6;

@@ -30,11 +30,11 @@ export interface GroupHost {
   wake(): void;
   /** Reports an error after which this process cannot continue. */
   fail(error: unknown): void;
-  /** True when this node has a durable replica of the group, or has dropped one. */
+  /** True if this node has a durable replica of the Raft group, or had one and deleted it. */
   hasGroup(name: string): boolean;
-  /** Whether to open an empty replica of a split-off Raft group when this node missed the split. */
+  /** Whether this node should host a Raft group created by a split that the node missed. */
   wantsChild(name: string): boolean;
-  /** Starts a split-off Raft group's replica. Without `seed`, its leader must send a snapshot. */
+  /** Starts a replica of a split-off Raft group from the snapshot `seed`, or empty if null. */
   addChild(name: string, seed: ChildSeed | null): Promise<void>;
   found(finding: Finding): void;
   sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotResponse>;

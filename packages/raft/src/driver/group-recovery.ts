@@ -63,9 +63,9 @@ export class GroupRecovery {
   }
 
   /**
-   * Recovers one Raft group, and returns the configuration at the start of its log.
+   * Recovers one Raft group, and returns the membership at the start of its log.
    *
-   * @throws StoreError STATE_CORRUPT when this node is the only voter and cannot rebuild it
+   * @throws StoreError STATE_CORRUPT if the replica is damaged and there is no other voter to copy
    */
   async recover(group: Group, isMarkedForRebuild: boolean): Promise<ConfigurationRecord> {
     const log = this.#log.group(group.name);
@@ -76,7 +76,8 @@ export class GroupRecovery {
     if (!wasCleanShutdown && (group.store.newest?.index ?? 0) < log.snapshotIndex()) {
       await this.#forget(group, new StoreError('STATE_CORRUPT', { snapshot: 'none' }));
     }
-    // Empty state after a clean shutdown was deleted as corrupt, so verify the snapshot fully too.
+    // If the state machine is empty after a clean shutdown, its files were deleted as corrupt. The
+    // snapshot may share that corruption, so verify it fully.
     const isSuspected =
       isStateSuspected || (wasCleanShutdown && group.stateMachine.lastApplied() === 0);
     await this.#keepOrResetState(group, log);
@@ -95,7 +96,7 @@ export class GroupRecovery {
     await removeRebuildMark(this.#options.disk, group.name);
   }
 
-  /** Resets a state that may differ from the log. Snapshot and log then rebuild it. */
+  /** Empties the state machine if it may not match the log, to be rebuilt from snapshot and log. */
   async #keepOrResetState({ name, stateMachine }: Group, log: GroupLog): Promise<void> {
     const { wasCleanShutdown, isStateSuspected = false } = this.#options;
     const isDamaged = log.hardState().repairIndex > 0;
@@ -120,14 +121,14 @@ export class GroupRecovery {
     const snapshot = store.newest;
     const isOlder = snapshot !== null && snapshot.index < log.snapshotIndex();
     if (snapshot !== null && !isOlder && log.term(snapshot.index) !== snapshot.term) {
-      // Corruption or a crash has left the log behind the snapshot. A snapshot covers only
-      // committed entries, so it can safely replace the log, as in InstallSnapshot.
+      // Corruption or a crash has cost the log the snapshot's last entry. The snapshot holds only
+      // committed entries, so it can replace the log, provided that it lies past the log's start.
       assert(snapshot.index > log.snapshotIndex(), 'the snapshot belongs to another log');
       const { index, term, configuration } = snapshot;
       await this.#writeStart(name, { index, term, configuration });
     }
     if (stateMachine.lastApplied() < Math.max(log.snapshotIndex(), snapshot?.index ?? 0)) {
-      // The manifest for this log is missing, or cannot be read.
+      // The state must be restored, but no readable snapshot reaches the start of the log.
       if (snapshot === null || isOlder) {
         throw new StoreError('STATE_CORRUPT', { group: name, snapshot: 'none' });
       }
@@ -180,8 +181,8 @@ export class GroupRecovery {
   }
 
   /**
-   * Drops the log, snapshots and state of a Raft group that has no readable snapshot. As after a
-   * disk loss, this replica then abstains from elections, and the leader sends it everything again.
+   * Drops the log, snapshots and state of a Raft group that has no readable snapshot. This replica
+   * then abstains from elections until the leader has sent it everything again.
    *
    * @throws StoreError STATE_CORRUPT when there is no other voter to fetch the group from
    */
@@ -197,7 +198,8 @@ export class GroupRecovery {
     }
     this.#options.logger.error({ group: name, error: reason }, 'rebuilding a group from its peers');
     this.#options.beforeForget?.();
-    // Drop the log first: that keeps this replica from voting, even if we crash before the rest.
+    // `forget` drops the log, and durably bars this replica from voting until it is resent. Call it
+    // first, so that a crash cannot leave a voter whose snapshots or state are already erased.
     await this.#log.forget(name, record);
     await store.sweep(Infinity);
     await store.setCorrupt(false);

@@ -30,7 +30,7 @@ type Compaction =
   | { readonly kind: 'none' }
   /** A snapshot is being saved. `done` resolves when that ends, and never rejects. */
   | { readonly kind: 'saving'; readonly done: Promise<void> }
-  /** The snapshot is saved. The next WAL write truncates the log's prefix up to `logStart`. */
+  /** The snapshot is saved. The next WAL write will drop the Raft entries up to `logStart`. */
   | { readonly kind: 'cutting'; readonly logStart: SnapshotMark };
 
 /** What log compaction keeps: recent entries and those followers need, only the latter, or none. */
@@ -45,7 +45,7 @@ interface PinRequest {
 
 const NO_COMPACTION: Compaction = { kind: 'none' };
 const FULL_RETRY_MS = 1_000;
-/** A corrupt leader hands over leadership. This pause keeps two corrupt ones from ping-ponging. */
+/** Minimum time between leadership transfers by a corrupt replica, so two do not ping-pong. */
 const HAND_OVER_PAUSE_MS = 10_000;
 /** Maximum entries retained for lagging members. Each takes about 100 bytes of memory. */
 const KEPT_ENTRIES_MAX = 5_000_000;
@@ -71,7 +71,7 @@ export class GroupSnapshots {
   readonly #reclaimer: SpaceReclaimer;
   #newest: SnapshotManifest | null = null;
   #compaction: Compaction = NO_COMPACTION;
-  /** How much log a requested compaction should keep; null if none was requested. */
+  /** Which Raft entries the requested log compaction keeps; null if none is requested. */
   #requested: Cut | null = null;
   /** Forces a new snapshot even if no entry was applied since the last one. */
   #isRenewalDue = false;
@@ -83,7 +83,6 @@ export class GroupSnapshots {
   #pinRequests: PinRequest[] = [];
   /** Ids of corrupt snapshot files that no new snapshot has replaced yet. */
   readonly #corruptIds = new Set<string>();
-  /** Earliest monotonic time for the next attempt to handle a corrupt snapshot file. */
   #containmentDueMs = 0;
 
   constructor(group: SnapshotOwner, { host, node, log, store }: GroupParts) {
@@ -98,7 +97,7 @@ export class GroupSnapshots {
     if ((store.newest?.index ?? 0) < log.snapshotIndex()) this.request('keep-trailing');
   }
 
-  /** Requests a log compaction. Of several pending requests, the one that keeps least wins. */
+  /** Requests a log compaction. If one is pending, the `cut` that drops more entries wins. */
   request(cut: Cut): void {
     if (this.#requested === null || CUTS.indexOf(cut) > CUTS.indexOf(this.#requested)) {
       this.#requested = cut;
@@ -117,7 +116,7 @@ export class GroupSnapshots {
   get isCompactionDue(): boolean {
     const lastApplied = this.#group.stateMachine.lastApplied();
     if (this.#compaction.kind !== 'none' || lastApplied === 0) return false;
-    // A snapshot from the leader has replaced the log, and is about to replace the state.
+    // A null term means that a leader's snapshot has replaced the log, but not yet the state.
     if (this.#node.termOf(lastApplied) === null || this.#nowMs < this.#retryMs) return false;
     const newBytes = this.#log.sizeBytes(this.#newest?.index) - this.#log.sizeBytes(lastApplied);
     if (this.#requested !== null || newBytes > this.#host.compactionBytesMin) return true;
@@ -134,7 +133,7 @@ export class GroupSnapshots {
     if (await this.#reclaimer.work(this.#nowMs)) this.#renew('keep-nothing');
   }
 
-  /** Hard-links the state's files to start a background snapshot. Pause applying entries first. */
+  /** Starts a snapshot and a log compaction. Apply no entries until this call resolves. */
   async compact(): Promise<void> {
     const { stateMachine } = this.#group;
     const index = stateMachine.lastApplied();
@@ -172,7 +171,7 @@ export class GroupSnapshots {
     } catch (error) {
       if (hasCode(error, 'CHECKSUM_MISMATCH')) {
         this.#report(String(error.detail['file']));
-        // LevelDB's log is corrupt, but its memtable still has the records: flush them and retry.
+        // LevelDB's WAL is corrupt. Flush the memtable, which has its data, and snapshot again.
         await this.#group.stateMachine.flush?.();
         this.#compaction = NO_COMPACTION;
         this.#renew(cut);
@@ -206,7 +205,6 @@ export class GroupSnapshots {
     this.request(cut);
   }
 
-  /** Resolves when no snapshot is being saved. */
   async close(): Promise<void> {
     this.#rejectPinRequests(new StoreError('UNAVAILABLE', { reason: 'the group is closing' }));
     await this.#saved();
@@ -237,15 +235,15 @@ export class GroupSnapshots {
     if (this.#neededIndex() >= start) this.#cutLog(start, 'keep-needed');
   }
 
-  /** Schedules log compaction up to the snapshot at `index`. `cut` says which entries to keep. */
+  /** Schedules the removal of log entries that the snapshot at `index` covers. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
-    // Keep some entries for lagging followers, but at most half, so that the log really shrinks.
+    // Keep some of the entries that the snapshot covers for lagging followers, but at most half.
     const trailing = Math.min(this.#host.trailingEntries, Math.floor((index - first) / 2));
     const wanted = cut === 'keep-trailing' ? index - trailing : index;
     const start = cut === 'keep-nothing' ? wanted : Math.min(wanted, this.#neededIndex());
     this.#deferredStart = start < wanted ? wanted : null;
-    // Skip if the log already starts there or later, as after a snapshot from the leader.
+    // The log may already begin at or after `start`, if the leader has sent a snapshot.
     const logStart = start > first ? this.#markAt(start) : null;
     if (logStart === null) return;
     this.#compaction = { kind: 'cutting', logStart };
@@ -277,7 +275,7 @@ export class GroupSnapshots {
 
   /** The driver calls this once the log durably starts at `start`. */
   logStarted(start: SnapshotMark): void {
-    // Installing a leader's snapshot also moves the log start, but does not finish our compaction.
+    // `start` may instead come from a leader's snapshot. Our own compaction is then not done.
     if (this.logStart === start) this.#compaction = NO_COMPACTION;
   }
 
@@ -305,7 +303,7 @@ export class GroupSnapshots {
     };
   }
 
-  /** Pins a snapshot of everything applied so far, creating one if needed. */
+  /** Returns a snapshot of all applied entries, taking one if needed. It is kept until released. */
   pin(): Promise<SnapshotPin> {
     return new Promise((resolve, reject) => {
       const index = this.#group.stateMachine.lastApplied();
@@ -329,7 +327,7 @@ export class GroupSnapshots {
     for (const request of this.#pinRequests.splice(0)) request.reject(error);
   }
 
-  /** True if a snapshot file was found corrupt, so that the state may be corrupt too. */
+  /** True if a file of this Raft group's snapshots was found corrupt. Survives restarts. */
   get hasCorruptFile(): boolean {
     return this.#store.isCorrupt;
   }
@@ -342,13 +340,13 @@ export class GroupSnapshots {
       this.#report('manifest');
       this.#renew('keep-trailing');
     }
-    // Do not pin the snapshot: this loop is slow, and obsolete SSTables could not be deleted.
+    // Files may be deleted during this slow loop. Pinning them would hold on to disk space.
     for (const file of manifest.files) {
       if (this.#isInUse(file)) await this.verifyFile(file, throttle);
     }
   }
 
-  /** Returns whether the file is intact. If it is not, a new snapshot follows. */
+  /** Returns whether a snapshot file is intact. A corrupt one in use triggers a new snapshot. */
   async verifyFile(
     file: SnapshotFile,
     throttle?: (bytes: number) => Promise<void>,
@@ -368,9 +366,12 @@ export class GroupSnapshots {
   }
 
   /**
-   * Handles a corrupt snapshot file. With three or more voters, it only hands over leadership;
-   * `IntegrityGuard` rebuilds this replica later. Dropping the log now could lose committed entries
-   * if a peer has lost its log too. With fewer voters, it keeps running if all records are intact.
+   * Handles a corrupt snapshot file. With three or more voters, it only hands over leadership, and
+   * `IntegrityGuard` rebuilds this replica later. A rebuild drops the Raft log, so starting one now
+   * could lose committed entries if a peer has lost its log too.
+   *
+   * With one or two voters, it verifies the live state machine, and fails the node only if that is
+   * corrupt too.
    */
   #containCorruption(): void {
     const node = this.#node;
@@ -406,8 +407,8 @@ export class GroupSnapshots {
 
   async #replaceCorrupt(file: SnapshotFile): Promise<void> {
     await this.#noteCorruption(file);
-    // The corrupt `file` may be LevelDB's live log. Flush to retire that log, or the next snapshot
-    // would include the corrupt bytes under a fresh, valid checksum.
+    // LevelDB may still use the corrupt snapshot `file` as its WAL. Flush to start a new WAL, or
+    // the next snapshot would include the corrupt bytes under a fresh, valid checksum.
     await this.#group.stateMachine.flush?.();
     this.#store.distrust(file.id);
     this.#renew('keep-trailing');

@@ -38,7 +38,7 @@ export class MembershipChange {
     if (typeof outcome === 'string') {
       throw new StoreError('UNAVAILABLE', { reason: REASONS[outcome] ?? outcome });
     }
-    // The core accepts one change at a time, so no other caller is waiting.
+    // `#waiting` is free: Raft refuses a membership change while another is pending.
     await new Promise<void>((resolve, reject) => {
       this.#waiting = { resolve, reject };
     });

@@ -39,18 +39,18 @@ import type { RaftGroup, StateMachine } from './state-machine';
 import { Ticker } from './ticker';
 
 export interface MetadataDriverOptions extends GroupRecoveryOptions {
-  /** Opens the directory of a group's snapshots. It is on the file system of the state. */
+  /** Opens a group's snapshot directory, on its database's file system to allow hard links. */
   readonly openSnapshotDisk: (group: string) => Promise<LogDisk>;
   /** Hooks for the Raft groups that are created by splits and move between nodes. */
   readonly children?: {
     /** The Raft groups created at bootstrap. The driver opens those that it has not dropped. */
     readonly initial?: readonly string[];
-    /** Whether to host a split-off Raft group when this node missed the split. Default: true. */
+    /** Whether to host a new Raft group if this node missed its parent's split. Default: true. */
     readonly isWanted?: (group: string) => boolean;
     /**
      * Opens a Raft group's state machine; the driver does not close it. After a crash,
-     * `crashedLogStart` is the log's start index. If a snapshot reaches that index, `open` may
-     * discard the stored state, because the driver rebuilds it from that snapshot and the log.
+     * `crashedLogStart` is the Raft log's start index. If there is a snapshot at or after that
+     * index, `open` may discard the stored state: the driver rebuilds it from snapshot and log.
      */
     readonly open: (group: string, crashedLogStart?: number) => Promise<StateMachine>;
     readonly onAdded: (name: string, group: RaftGroup) => void;
@@ -69,7 +69,7 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly defer?: (callback: () => void) => void;
   readonly raft?: RaftConfig;
   readonly tickMs?: number;
-  /** Idle time after which the node quiesces. See {@link Ticker}. Default: never. */
+  /** Idle time after which the node slows its Raft ticks and heartbeats. Default: never. */
   readonly quiesceAfterMs?: number | undefined;
   /** A peer that misses its heartbeats for this long is suspected. Default: `SILENCE_MS`. */
   readonly silenceMs?: number;
@@ -80,7 +80,7 @@ export interface MetadataDriverOptions extends GroupRecoveryOptions {
   readonly compactionBytesMin?: number;
   /** Log bytes beyond the snapshot at which proposals fail. Default: 6 × `compactionBytesMin`. */
   readonly logBytesMax?: number;
-  /** Most log bytes, over all Raft groups, retained so that a member that is down can catch up. */
+  /** Limit on the log bytes, over all Raft groups, kept so that a down member can catch up. */
   readonly keptLogBytes?: number;
   readonly trailingEntries?: number;
   readonly wal?: Pick<WalOptions, 'segmentBytesMax' | 'cacheBytesMax' | 'groupBytesTarget'>;
@@ -114,11 +114,14 @@ export class MetadataDriver implements TransportReceiver {
   readonly #groups = new Map<string, DriverGroup>();
   readonly #failureDetector: FailureDetector;
   readonly #ticker: Ticker;
-  /** Per Raft group, even one not opened yet: the least log position that earns our vote. */
+  /**
+   * By Raft group, opened or not: the log position that a candidate must have reached to get our
+   * vote. Comparing with our own log is not enough, as it may have lost committed entries.
+   */
   readonly #floors = new Map<string, LogPosition>();
-  /** Raft groups created or deleted on this node, which a replayed split must not create again. */
+  /** Raft groups created or deleted on this node. Log replay must not create them again. */
   readonly #children = new Set<string>();
-  /** Queued WAL writes from outside the Ready loop. The WAL takes one write at a time. */
+  /** WAL writes, such as dropping a Raft group, that wait to run between the regular appends. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
   #storage: Wal | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
@@ -178,7 +181,7 @@ export class MetadataDriver implements TransportReceiver {
     return this.#ticker.isQuiesced;
   }
 
-  /** Makes all nodes tick quickly for a while, so that they notice a failure soon. */
+  /** Takes all metadata nodes' Raft timers out of their slow idle mode, to detect failures soon. */
   unquiesce(): void {
     this.#ticker.unquiesce();
   }
@@ -189,8 +192,8 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Returns the node that relays wake-ups to idle peers: the root Raft group's leader, or null if
-   * unknown. Undefined if all nodes are voters of that group, and so need no relay.
+   * Returns the node that tells all peers to leave Raft's idle mode: the root Raft group's leader,
+   * or null if unknown. Undefined if that group has no learners, as no relay is needed then.
    */
   #hub(): NodeId | null | undefined {
     const root = this.#groups.get('root')?.node;
@@ -204,7 +207,7 @@ export class MetadataDriver implements TransportReceiver {
     return this.#storage?.incarnation ?? '';
   }
 
-  /** Extra disk space that LSM compaction may need, as Raft snapshots pin its input files. */
+  /** Extra disk space that LSM compaction may need: it cannot free files that snapshots hold. */
   get snapshotBytes(): number {
     if (!this.isRunning) return 0;
     return sumOf(Array.from(this.#groups.values(), ({ snapshots }) => snapshots.rewrittenBytes));
@@ -271,7 +274,7 @@ export class MetadataDriver implements TransportReceiver {
 
   /**
    * Starts an empty replica of a Raft group, for its leader to fill. Does nothing while a local
-   * group is splitting, because the split may create the same replica.
+   * group is splitting, because the split may create the same replica; call it again later.
    */
   async openGroup(name: string): Promise<void> {
     const isSplitting = [...this.#groups.values()].some((group) => group.isSplitting);
@@ -301,7 +304,7 @@ export class MetadataDriver implements TransportReceiver {
     }
   }
 
-  /** Returns the last log position of each replica that was dropped. See {@link Wal.droppedAt}. */
+  /** Returns the last log position of each Raft group whose replica was deleted from this node. */
   droppedEnds(): [string, LogPosition][] {
     const all = this.#storage?.groups().map((name) => [name, this.#storage?.droppedAt(name)]);
     return (all ?? []).filter((pair): pair is [string, LogPosition] => pair[1] !== undefined);
@@ -387,7 +390,7 @@ export class MetadataDriver implements TransportReceiver {
     this.#replaceLeader(from);
   }
 
-  /** Starts elections in the Raft groups that `from` led, ahead of the election timeout. */
+  /** Node `from` seems dead: starts elections in the groups it led, without the usual timeout. */
   #replaceLeader(from: NodeId): void {
     for (const group of this.#groups.values()) {
       if (group.node.forgetLeader(from)) this.#campaignEarly(group, from);
@@ -457,8 +460,9 @@ export class MetadataDriver implements TransportReceiver {
   }
 
   /**
-   * Creates and starts a replica of a Raft group. Its snapshot and then its log are written before
-   * its state machine, which can be rebuilt from those two after a crash.
+   * Creates and starts a replica of a Raft group. After a split, `seed` has the parent group's
+   * snapshot. Writes the snapshot, then the log, and last the state machine, which can be rebuilt
+   * from those two after a crash.
    */
   async #addChild(wal: Wal, name: string, seed: ChildSeed | null): Promise<void> {
     const { openSnapshotDisk, random, disk, logger } = this.#options;
@@ -471,7 +475,7 @@ export class MetadataDriver implements TransportReceiver {
     await this.#enqueueWrite(() =>
       wal.write([firstWriteOf(name, wal.group(name), store.newest, start)]),
     );
-    // A splitting Raft group stops applying entries until the new group is durable. Resume it.
+    // Mark the new Raft group as durable. Its parent waits for that before applying more entries.
     this.#children.add(name);
     this.#wake();
     const recovery = new GroupRecovery(

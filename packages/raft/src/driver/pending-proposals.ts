@@ -26,7 +26,7 @@ export class PendingProposals {
     const queue = this.#queue;
     this.#queue = [];
     if (this.#propose(node, queue, notLeader) !== 'overloaded') return;
-    // The batch is too large as a whole. Single proposals may still fit.
+    // The whole batch exceeds the limit on uncommitted bytes. Single proposals may still fit.
     for (const waiting of queue) {
       if (this.#propose(node, [waiting], notLeader) === 'overloaded') {
         waiting.reject(new StoreError('OVERLOADED', { limit: 'uncommittedBytesMax' }));

@@ -80,7 +80,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     this.stateMachine = stateMachine;
   }
 
-  /** Starts the group once its log is open and the state machine matches the log. */
+  /** Starts the group after log recovery. `skipped`: entries that an operator said not to apply. */
   run(parts: GroupParts, skipped: SkippedEntries): void {
     assert(this.#running === null, 'a group starts once');
     const { node, log } = parts;
@@ -168,7 +168,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   isReplayed(index: LogIndex): boolean {
     const { node, start } = this.#require();
-    // Compare terms too: a new leader may have overwritten this index since startup.
+    // If the entry's term is later than ours at startup, a new leader has written it since.
     return index <= start.index && (node.termOf(index) ?? 0) <= start.term;
   }
 
@@ -227,7 +227,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     if (this.#applying === null) this.#addMissingChild();
   }
 
-  /** Hands queued proposals and reads to the core. */
+  /** Submits the queued proposals and reads to the Raft node, and applies committed entries. */
   startTurn(): void {
     const { node, host } = this.#require();
     this.#proposals.submit(node, () => this.#notLeader());
@@ -296,7 +296,10 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
     return this.#addingChild !== null || this.#missingChild() !== undefined;
   }
 
-  /** Starts creating our replica of a split-off Raft group (C1). Must not run during an apply. */
+  /**
+   * Starts creating our replica of a Raft group split off from this one. It may copy our state, so
+   * it must not run while entries are being applied.
+   */
   #addMissingChild(): void {
     const child = this.#missingChild();
     if (child === undefined || this.#addingChild !== null || this.#isClosed) return;
@@ -311,13 +314,14 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   async #addChild({ name, start }: ChildGroup): Promise<void> {
     const { host, node, log, store } = this.#require();
-    // The new group needs our state as of the split. If we are past that, its replica starts empty.
+    // A group split off from this one is seeded with our state as of the split (`start.index`). If
+    // we have already applied later entries, its local replica starts empty instead.
     if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
     let pin: SnapshotPin;
     try {
       pin = await this.pinSnapshot();
     } catch (error) {
-      // No snapshot can be pinned right now. The next tick retries.
+      // These errors are temporary. The next tick tries again to create the child group.
       if (hasCode(error, 'UNAVAILABLE', 'DISK_FULL')) return;
       throw error;
     }
@@ -339,7 +343,6 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       .catch((error: unknown) => this.#require().host.fail(error))
       .finally(() => {
         this.#applying = null;
-        // More entries may have been committed in the meantime.
         this.#apply();
       });
   }
@@ -378,7 +381,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
 
   /**
    * True if committed entries should be applied now. A leader applies at once, because a client
-   * waits. A follower saves writes with batches, kept small so that it can take over quickly.
+   * waits. A follower waits for a small batch, which takes fewer database writes.
    */
   #areEntriesDue(): boolean {
     const { node } = this.#require();
@@ -434,8 +437,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   /**
-   * Persists the commands in `entries` that tell all replicas to skip an earlier entry. Returns a
-   * failure if this replica has already applied such an entry, and so has diverged (H3).
+   * Persists any skip commands in `entries`, which tell all replicas to ignore an earlier, failing
+   * entry. Returns a failure if this replica has applied that entry, and so has diverged (H3).
    */
   async #noteSkips(entries: readonly Entry[]): Promise<FailedEntry | null> {
     const { node, skipped } = this.#require();
@@ -443,7 +446,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
       const target = decodeSkip(entry);
       if (target === null || skipped.has(target)) continue;
       const isApplied = target.index <= this.stateMachine.lastApplied();
-      // It is too late to skip an applied entry, but a sole voter has no peer to diverge from.
+      // A sole voter ignores a request to skip an entry that it has already applied: it is too
+      // late, and there is no other voter whose state could differ.
       if (isApplied && isMajority(node.id, node.membership().configuration)) continue;
       await skipped.add(target);
       if (!isApplied) continue;

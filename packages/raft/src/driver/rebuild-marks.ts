@@ -24,7 +24,10 @@ export async function groupsToRebuild(disk: LogDisk): Promise<ReadonlySet<string
   return new Set(names.map((name) => name.slice(PREFIX.length)));
 }
 
-/** Deletes the marker file that requests a rebuild. Call only after the replica was dropped. */
+/**
+ * Deletes the marker file that requests a rebuild of `group`'s replica. Drop the replica first, or
+ * a crash in between would leave the bad replica in use.
+ */
 export async function removeRebuildMark(disk: LogDisk, group: string): Promise<void> {
   await disk.remove(`${PREFIX}${group}`);
   await disk.syncDirectory();

@@ -2,7 +2,7 @@ import type { Entry, LogPosition } from '../core/message';
 import type { LogDisk } from '../disk/log-disk';
 import { createMark } from './rebuild-marks';
 
-/** A log entry that tells replicas to skip an earlier entry. Only these start with a zero byte. */
+/** Matches a Raft entry that orders an earlier one skipped. No other entry starts with `\0`. */
 const SKIP_ENTRY = /^\0skip (\d+) (\d+)$/;
 const MARK = /^skipped-(.+)-\d+-\d+$/;
 

@@ -24,7 +24,7 @@ export class SnapshotExchange {
   readonly #snapshots: GroupSnapshots;
   /** The snapshot of each interrupted transfer, kept pinned so that the next attempt can resume. */
   readonly #broken = new Map<NodeId, SnapshotPin>();
-  /** The term of each transfer that runs. */
+  /** The followers that are being sent a snapshot, with the Raft term of each transfer. */
   readonly #sending = new Map<NodeId, Term>();
   #incoming: IncomingSnapshot | null = null;
   #isReceiving = false;
@@ -139,7 +139,8 @@ export class SnapshotExchange {
     this.#snapshots.counts.receivedBytes += piece?.data.length ?? 0;
     const wanted = await incoming.step(piece);
     if (!incoming.isComplete) return { state: 'receiving', wanted };
-    // Drop the received snapshot if our log caught up: it could collide with one taken locally.
+    // Drop the received snapshot if our log has caught up with it. We may take our own snapshot at
+    // the same index, and one manifest would overwrite the other.
     if (index > this.#node.status().commitIndex) await this.#store.publish(incoming.manifest);
     this.#setIncoming(null);
     return this.#handOver(request, incoming.manifest);
@@ -148,7 +149,7 @@ export class SnapshotExchange {
   async #begin(manifest: SnapshotManifest): Promise<void> {
     this.#setIncoming(new IncomingSnapshot(this.#store, manifest));
     try {
-      // Frees the files of an earlier transfer that this one cannot use.
+      // Free the unused files of earlier transfers. Index 0 keeps every complete snapshot.
       await this.#store.sweep(0);
       this.#requireSpace(await this.#store.missingBytes(manifest));
     } catch (error) {

@@ -6,9 +6,9 @@ const PAUSE_MS = 10_000;
 const PAUSE_FACTOR = 10;
 
 /**
- * Frees the space of deleted records on a nearly full volume, by forcing a compaction and then a
- * snapshot, which releases the old files. Normally further writes trigger both, but a full volume
- * refuses writes.
+ * Frees the space of deleted records on a nearly full volume. It forces a database compaction, and
+ * then a new Raft snapshot, because the old snapshot pins the old database files. Normally further
+ * writes trigger both, but a full volume refuses writes.
  */
 export class SpaceReclaimer {
   readonly #machine: StateMachine;
@@ -21,14 +21,15 @@ export class SpaceReclaimer {
     this.#machine = machine;
   }
 
-  /** True if it is time to reclaim space, and entries were applied since reclaiming last began. */
+  /** True if the next disk cleanup is due, and entries were applied since the last one began. */
   isDue(nowMs: number): boolean {
     return nowMs >= this.#nextMs && this.#machine.lastApplied() > this.#doneIndex;
   }
 
-  /** Lets the state machine free some disk space. True when it is done: take a snapshot then. */
+  /** Runs one compaction step. True when done: a new Raft snapshot then frees the old files. */
   async work(nowMs: number): Promise<boolean> {
-    // Forget an unfinished attempt after a long gap between calls: its start time is outdated.
+    // Reclaiming spans several calls, and is followed by a pause proportional to its duration.
+    // Restart the timing after a long gap between calls, which would inflate that pause.
     if (nowMs > this.#nextMs + PAUSE_MS) this.#round = null;
     const round = (this.#round ??= { startedMs: nowMs, index: this.#machine.lastApplied() });
     this.#nextMs = nowMs + STEP_MS;

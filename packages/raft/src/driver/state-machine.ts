@@ -12,14 +12,14 @@ export interface CommittedEntry {
   readonly data: Uint8Array;
 }
 
-/** A group that has split off another. */
+/** A new Raft group that was created by splitting an existing one, its parent. */
 export interface ChildGroup {
   readonly name: string;
-  /** Where this Raft group split off its parent group; null if the parent has split again since. */
+  /** The split point. Null if the parent has split again, as it records only its last split. */
   readonly start: {
     /** The new Raft group starts with its parent group's state as of this log index. */
     readonly index: LogIndex;
-    /** The voters' log directory ids when the group split. A replaced disk gets a new id. */
+    /** The voters' WAL ids at the split, by which a node tells if it has since lost its WAL. */
     readonly incarnations: readonly string[];
   } | null;
 }
@@ -47,7 +47,7 @@ export interface StateMachine {
    */
   listFiles(): Promise<readonly StateFile[]>;
   /**
-   * Replaces the state by the files that `listFiles` has named on any replica.
+   * Replaces the state with a snapshot: the files from `listFiles` on this or another replica.
    *
    * @throws StoreError STATE_CORRUPT
    */
@@ -60,7 +60,7 @@ export interface StateMachine {
   verify?(): Promise<void>;
   /** Flushes the store's memtable to a table file. Entries may be applied meanwhile. */
   flush?(): Promise<void>;
-  /** Returns how many bytes of these files compactions will rewrite, and so store twice. */
+  /** Returns the extra disk space needed if compactions rewrite files that a snapshot retains. */
   rewrittenBytes?(files: SnapshotManifest['files']): number;
   /** Empties a state whose files cannot be trusted, so that snapshot and log can rebuild it. */
   reset(): Promise<void>;
@@ -75,7 +75,7 @@ export interface StateMachine {
   stateHash?(): Promise<string>;
 }
 
-/** A report of corrupt data on this node, and of where the repair comes from. */
+/** A report of corrupt data on this node, and whether it is repaired locally or from peers. */
 export type Finding = Omit<MetadataFinding, 'foundMs'>;
 
 export type RaftGroupStatus = Omit<RaftStatus, 'lastIndex'>;
@@ -94,7 +94,7 @@ export interface SnapshotCounts {
 export interface SnapshotPin {
   readonly manifest: SnapshotManifest;
   /**
-   * Returns up to 1 MiB of a file; nothing at its end. The caller compares the checksum.
+   * Reads up to 1 MiB; empty at end of file. The caller verifies the file's checksum in `manifest`.
    *
    * @throws StoreError NOT_FOUND for a file of another snapshot; STATE_CORRUPT
    */
@@ -120,7 +120,7 @@ export interface RaftGroup {
    * @throws StoreError NOT_LEADER; UNAVAILABLE when no quorum confirms in time.
    */
   readIndex(): Promise<void>;
-  /** The entry at which this replica has halted; null while it applies entries. */
+  /** The log entry that this replica failed to apply and is stuck at; null if there is none. */
   failedEntry(): FailedEntry | null;
   /**
    * Makes every replica skip the log entry that this replica failed to apply. Idempotent.
@@ -141,7 +141,7 @@ export interface RaftGroup {
   leader(): NodeId | null;
   /** True when the entry at `index` was in the log at startup, so it is applied again. */
   isReplayed(index: LogIndex): boolean;
-  /** Returns how much disk space is free locally or, on the leader, on the best-off quorum. */
+  /** The local free disk space level or, on the leader, the best level that a majority has. */
   spaceLevel(): SpaceLevel;
   /** Calls `callback` when role, term or leader changes. Returns an unsubscribe function. */
   onLeadershipChange(callback: (status: RaftGroupStatus) => void): () => void;

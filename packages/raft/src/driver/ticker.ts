@@ -28,9 +28,10 @@ export interface TickerOptions {
  * Drives Raft's clock. An active node ticks every `tickMs`, an idle (quiesced) one every `BEAT_MS`.
  * Raft's safety does not depend on time, so a wrong rate can only delay or cause an election.
  *
- * Q1 Local activity keeps a node and all its peers active for `quiesceAfterMs`, so an active
- *    follower has an active leader. Being woken is not activity, so the cluster quiesces again.
- *    With many nodes, a node wakes only the root Raft group's leader, which wakes the rest.
+ * Q1 A node with work to do stays active for `quiesceAfterMs`, and wakes its peers with a message
+ *    to do the same, so an active follower has an active leader. That message does not count as
+ *    work, or nodes would keep each other awake forever. With many nodes, a node wakes only the
+ *    root Raft group's leader, which wakes the rest.
  * Q2 A quiesced node never times out a peer. If a message is overdue, it first becomes active.
  */
 export class Ticker {
@@ -63,7 +64,7 @@ export class Ticker {
     this.#endDeadlines();
   }
 
-  /** Reports local activity: unquiesces this node and wakes its peers, rate-limited (Q1). */
+  /** Call on local activity: takes this node and its peers out of idle mode. Rate-limited. */
   unquiesce(): void {
     const { clock, quiesceAfterMs, wakePeers } = this.#options;
     if (this.#state === 'stopped' || quiesceAfterMs === Infinity) return;
@@ -75,13 +76,13 @@ export class Ticker {
     this.wake();
   }
 
-  /** Forwards a peer's wake-up call to all nodes. Only the root Raft group's leader does this. */
+  /** Takes all nodes out of idle mode for a peer. Only the root Raft group's leader does this. */
   relay(): void {
     this.#isRelayDue = true;
     this.unquiesce();
   }
 
-  /** Unquiesces this node, or keeps it active, without waking its peers. */
+  /** Takes this node out of idle mode, or restarts its idle timer. Does not wake its peers. */
   wake(): void {
     this.#activeSinceMs = this.#options.clock.monotonicMs();
     if (this.#state !== 'quiesced') return;
@@ -112,7 +113,7 @@ export class Ticker {
     this.#schedule(this.isQuiesced ? untilBeatMs(clock) : tickMs, this.isQuiesced);
   }
 
-  /** Restarts the timer that ends this node's idle mode if the peer falls silent (Q2). */
+  /** Restarts the timer that returns an idle node to fast ticks if `peer` falls silent (Q2). */
   #expect(peer: NodeId): void {
     this.#deadlines.get(peer)?.();
     this.#deadlines.set(

@@ -20,7 +20,7 @@ export interface LogSlot {
 
 /** The index of one group's log in the WAL. All entries in it are durable. */
 export class GroupIndex implements GroupLog {
-  /** True once this node has dropped its replica of the Raft group, until the next log write. */
+  /** True from when this node deletes its replica of the Raft group until it starts a new one. */
   isDropped = false;
   droppedAt: LogPosition | undefined;
   readonly #cacheBytesMax: number;
@@ -127,11 +127,12 @@ export class GroupIndex implements GroupLog {
     this.#snapshot = mark;
   }
 
-  /** Discards all log entries. The replica does not vote until a leader has resent them. */
+  /** Discards the log, but not the membership. The replica cannot vote until the log is resent. */
   forget(configuration: ConfigurationRecord): void {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
-    // Keep the Raft membership, or this node could take itself for a quorum once its log is empty.
+    // Keep the Raft membership. Without it, startup would fall back to the initial one, in which
+    // this node alone may be a quorum.
     this.#clear(configuration);
   }
 
@@ -159,7 +160,7 @@ export class GroupIndex implements GroupLog {
     }
   }
 
-  /** Replaces the positions of all entries. The entries stay the same. */
+  /** Replaces the WAL locations of all log entries, oldest first. */
   replaceSlots(slots: LogSlot[]): void {
     assert(slots.length === this.#slots.length);
     this.#slots = slots;

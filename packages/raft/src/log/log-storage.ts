@@ -15,12 +15,12 @@ export interface GroupWrite {
   readonly entries: readonly Entry[];
 }
 
-/** The start of a log. A new log has no configuration until the first startup records it. */
+/** Where a Raft log starts, and the membership there: null until the first startup records it. */
 export type StartMark = Omit<SnapshotMark, 'configuration'> & {
   readonly configuration: ConfigurationRecord | null;
 };
 
-/** Copies the Raft membership from `mark` if `start` has none and is at the same log index. */
+/** Fills in the Raft membership at a log's start, if missing, from a snapshot at the same index. */
 export function withConfiguration(start: StartMark, mark: SnapshotMark): StartMark {
   const isFirst = start.configuration === null && start.index === mark.index;
   return isFirst ? { ...start, configuration: mark.configuration } : start;

@@ -73,7 +73,7 @@ export class MemoryGroupLog implements GroupLog {
     const repairIndex = Math.max(1, this.#hardState.repairIndex, this.lastIndex());
     this.#hardState = { ...this.#hardState, repairIndex };
     this.#entries = [];
-    // Keep the membership despite wiping the log, so that this node cannot form a quorum alone.
+    // Keep the Raft membership: a node that forgot its peers could take itself for a quorum.
     this.#snapshot = { index: 0, term: 0, configuration };
   }
 

@@ -20,7 +20,7 @@ export async function isSegmentIntact(
     if (!isInUse()) return true;
     if (chain === null) return false;
     const leftBytes = endOffset - offset;
-    // If the next record does not fit in `PIECE_BYTES`, read the whole rest of the segment.
+    // The first read may be too short for one record, so retry with the rest of the segment.
     const found =
       followChain(file.read(offset, Math.min(PIECE_BYTES, leftBytes)), chain) ??
       followChain(file.read(offset, leftBytes), chain);

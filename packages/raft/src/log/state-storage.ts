@@ -9,9 +9,12 @@ import type { LogDisk, LogFile } from '../disk/log-disk';
 export interface GroupState extends HardState {
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  /** The configuration at the log's start. Null until the group's first startup records it. */
+  /** The Raft membership as of `snapshotIndex`. Null until the group's first startup records it. */
   readonly snapshotConfiguration: ConfigurationRecord | null;
-  /** This node has acknowledged at least this index. */
+  /**
+   * The last log index when this state was saved. If the log is later found corrupt, it must be
+   * repaired at least up to here, because the leader may have counted on these entries.
+   */
   readonly ackedIndex: LogIndex;
   /** True if this node has left the Raft group and deleted its replica. */
   readonly isDropped?: boolean;
@@ -39,7 +42,7 @@ const NEW_FILE_NAME = 'raft-state.new';
 const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;
-/** Bytes reserved in the state file for each copy of the node state. */
+/** Space in the state file for each redundant copy of the node's Raft terms and votes. */
 const COPY_BYTES = 64 * 1024;
 const COPIES = 2;
 const VERSION_BYTES = COPY_BYTES * COPIES;
@@ -87,7 +90,7 @@ export class StateStorage {
     return { storage: new StateStorage(file, newest.sequence), state: newest.state };
   }
 
-  /** False when a stored copy is unreadable. Do not call this during a save. */
+  /** False if any redundant copy in the node's state file is corrupt. Do not call during a save. */
   isIntact(): boolean {
     const versions = this.#sequence === 1 ? [1] : [this.#sequence, this.#sequence - 1];
     return versions.every((sequence) =>
@@ -104,9 +107,9 @@ export class StateStorage {
   }
 
   /**
-   * Makes the state loaded at startup durable, as it may be only in the page cache. Saves alternate
-   * between two areas of the file. This one rewrites the area that was loaded, because the other
-   * may hold the only durable state.
+   * Makes the state loaded at startup durable, as a crash may have left it only in the page cache.
+   * Unlike `save`, which alternates between two areas of the file, this rewrites the area that was
+   * loaded. If that was never synced, a torn write to the other would leave no valid state.
    */
   saveAgain(state: NodeState): Promise<void> {
     return this.#write(this.#sequence, state);

@@ -88,7 +88,8 @@ class Scanner {
 
   scan(segment: WalSegment): void {
     const previous = this.#segments.at(-1);
-    // Earlier segments were synced before this one was created, so a fault there is no torn write.
+    // Earlier segments were synced before this one was created, so bad bytes found in them are
+    // proven to be corruption, not a torn write.
     if (this.#fault !== null) this.#fault.isProven = true;
     this.#segments.push(segment);
     const bytes = segment.file.read(0, segment.file.sizeBytes);
@@ -111,7 +112,8 @@ class Scanner {
 
   finish(ackedBatch: number): WalScan {
     const { segmentCount, offset, batch, crc } = this.#complete;
-    // A bad first segment header counts as corruption too, since it is synced before any append.
+    // `segmentCount` is 0 if the first segment's header is bad. That cannot be a torn write, since
+    // the header is synced before any append.
     const isDamaged = this.#fault?.isProven === true || ackedBatch > batch || segmentCount === 0;
     const isTorn = this.#fault !== null || !this.#isBatchComplete;
     if (isDamaged) this.#visitOpen();
@@ -164,7 +166,8 @@ class Scanner {
     this.#maxIndex.set(record.group, Math.max(this.#maxIndex.get(record.group) ?? 0, record.index));
     this.#open.push([segment, record]);
     if (!record.isLastOfBatch) return;
-    // Hold back a batch that follows a possible torn write: the log may be truncated there.
+    // Deliver the batch, unless it follows bad bytes that are not yet proven to be corruption. They
+    // may be a torn write, in which case the log is truncated there.
     if (this.#fault?.isProven !== false) this.#visitOpen();
     if (this.#fault === null) {
       this.#lastWrite = bytes.subarray(this.#complete.offset, record.offset + record.sizeBytes);
@@ -177,7 +180,7 @@ class Scanner {
     }
   }
 
-  /** Records the first fault: expected data is missing or unreadable. Later faults are ignored. */
+  /** Notes missing or unreadable WAL data in the current batch. Only the first call counts. */
   foundFault(): void {
     const batch = this.#isBatchComplete ? this.#lastBatch + 1 : this.#lastBatch;
     this.#fault ??= { batch, isProven: false };

@@ -5,7 +5,7 @@ import type { LogIndex, Term } from '../core/message';
 
 import type { LogFile } from '../disk/log-disk';
 
-/** Returns a WAL segment's file name, `wal-<epoch>-<number>`, in zero-padded decimals. */
+/** Returns a WAL segment's file name. `epoch` increases each time the WAL is rewritten. */
 export function segmentName(epoch: number, number: number): string {
   return `wal-${String(epoch).padStart(6, '0')}-${String(number).padStart(10, '0')}`;
 }

@@ -195,8 +195,7 @@ export class Wal {
       await work();
       this.#endWriting('ready');
     } catch (error) {
-      // Do not fence the WAL for DISK_FULL: it occurs before any sync, so no synced data is in
-      // doubt.
+      // DISK_FULL occurs before any fsync, so no synced data is in doubt and writes may go on.
       if (hasCode(error, 'DISK_FULL')) {
         this.#endWriting('ready');
         throw error;
@@ -231,14 +230,14 @@ export class Wal {
     const reasons = results.flatMap((result) =>
       result.status === 'rejected' ? [result.reason as Error] : [],
     );
-    // If both writes failed, report the graver error: DISK_FULL alone would invite a retry.
+    // If the append and the state save both failed, prefer the error that a retry cannot fix.
     const reason =
       reasons.find((one) => !hasCode(one, 'DISK_FULL') && !isResourceExhaustion(one)) ??
       reasons.find(isResourceExhaustion) ??
       reasons[0];
     if (reason !== undefined) throw reason;
     if (!isCompacted) return;
-    // If the active segment is corrupt, start a new one now, so that the old one can be deleted.
+    // Rotation is due if the active segment is corrupt. Rotate now, so that it can be deleted.
     if (this.#isRotationDue) await this.#segmentToWrite();
     await this.#dropSegments();
   }
@@ -259,8 +258,9 @@ export class Wal {
 
   async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
-      // The group's discarded entries may stay in the WAL files. They cannot come back at startup:
-      // replay skips a record unless the term that it expects before it matches the group's log.
+      // The group's discarded entries may stay in the WAL files, but cannot come back at startup.
+      // Each record stores the term of the preceding entry, and replay skips the record unless the
+      // group's log has that entry with that term.
       emptyIndex();
       await this.#saveState();
       await this.#dropSegments();
@@ -313,7 +313,8 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // Omit groups with larger-than-average logs: their own size already triggers compaction.
+    // Select the groups that keep the oldest WAL segment alive. Leave out those with a
+    // larger-than-average log, whose size triggers compaction anyway.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -454,7 +455,7 @@ export class Wal {
       };
     }
     this.#batchesSinceCheckpoint = 0;
-    // Startup expects the WAL to contain the batch whose number we save, so save 0 if it is empty.
+    // Startup expects to find write batch `ackedBatch` in the WAL, so save 0 for an empty WAL.
     if (this.sizeBytes === this.#segments.length * SEGMENT_HEADER_BYTES) this.#batch = 0;
     await this.#state.save({
       epoch: this.#epoch,
@@ -482,7 +483,7 @@ export class Wal {
   /**
    * Truncates a torn tail or rewrites a corrupt log. Also rewrites the last entries and the vote,
    * which may be only in the page cache. A sync alone could miss them, because Linux marks pages
-   * clean after a failed sync (pitfall 10).
+   * clean after a failed sync (docs/raft-pitfalls.md, 10).
    */
   async #repair(stored: NodeState, scan: WalScan): Promise<void> {
     await this.#state.saveAgain(stored);
@@ -503,10 +504,10 @@ export class Wal {
     const group = this.#groupIndex(record.group);
     const { index, term, offset, sizeBytes } = record;
     if (group.isDropped) return;
-    // Writing an entry discards all entries with a higher index. Repeat that even if the snapshot
-    // now covers this entry, or the discarded ones would reappear.
+    // When this entry was written, it truncated all entries with a higher index. WAL replay must do
+    // the same even if the snapshot now covers this entry, or the truncated ones would reappear.
     if (index <= group.snapshotIndex()) group.truncateFrom(group.snapshotIndex() + 1);
-    // Skip records that are compacted, that follow a gap, or that belong to a replaced log.
+    // Skip an entry that the snapshot covers, or whose predecessor is missing or has another term.
     if (index <= group.snapshotIndex() || group.term(index - 1) !== record.previousTerm) return;
     const entry: Entry = { index, term, data: record.data };
     group.put(entry, { term, segment, offset, sizeBytes, entry });
@@ -556,8 +557,8 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
-      // Recovery drops a corrupt last batch as a torn write. Give each record its own batch, so
-      // that corruption in an earlier record is detected instead.
+      // Recovery silently drops a corrupt last batch as a torn write. So give each copied entry its
+      // own batch: with a single batch, one corrupt entry would silently lose them all.
       this.#batch += 1;
       this.#chain = encodeRecord(
         target,
@@ -585,7 +586,7 @@ export class Wal {
   }
 }
 
-/** True if a WAL exists. @throws StoreError STATE_CORRUPT for records without a state file */
+/** True if a WAL exists. @throws StoreError STATE_CORRUPT if it has lost its `raft-state` file */
 async function hasLog(disk: LogDisk): Promise<boolean> {
   const names = await disk.list();
   if (names.includes(STATE_FILE_NAME)) return true;

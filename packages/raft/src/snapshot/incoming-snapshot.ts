@@ -13,7 +13,7 @@ export class IncomingSnapshot {
   readonly release: () => void;
   readonly #store: SnapshotStore;
   #completeCount = 0;
-  /** Bytes received of the current file. Null until we know that it is not stored already. */
+  /** Bytes received of the current file. Null until we have checked that the store lacks it. */
   #receivedBytes: number | null = null;
 
   constructor(store: SnapshotStore, manifest: SnapshotManifest) {
@@ -27,8 +27,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Stores `piece` if it is the requested one. Returns the next position to send, or null after
-   * finishing a file: then call again with null, until `isComplete`. Calls must not overlap.
+   * Stores `piece` if it continues the current file. Returns the position to request from the
+   * leader next, or null after finishing a file: then call `step(null)`, unless `isComplete`. Calls
+   * must not overlap.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */

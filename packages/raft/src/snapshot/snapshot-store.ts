@@ -23,7 +23,7 @@ const LINKS_IN_PARALLEL = 16;
 const FREEZE_ATTEMPTS = 10;
 const MANIFEST = /^manifest-\d{16}$/;
 const FILE_ID = /^[0-9a-f]{24}$/;
-/** Suffix of a manifest's second copy. Without a manifest, the files cannot be identified. */
+/** Suffix of a manifest's spare copy, kept because a snapshot is unusable without its manifest. */
 const COPY = '.copy';
 const PART = '.part';
 const CORRUPT_MARKER = 'rotten';
@@ -93,7 +93,7 @@ export class SnapshotStore {
     return store;
   }
 
-  /** True if the files may have corruption that their checksums do not show. Survives restarts. */
+  /** True once a snapshot file was found corrupt; newer snapshots may share it. Persisted. */
   get isCorrupt(): boolean {
     return this.#isCorrupt;
   }
@@ -150,7 +150,10 @@ export class SnapshotStore {
     }
   }
 
-  /** Clears the cache of hard links by file name. A replaced database reuses the names. */
+  /**
+   * Forgets which database files are already hard-linked for snapshots. Call it when the database
+   * is replaced, because the new one reuses the file names for other content.
+   */
   forgetLinks(): void {
     this.#links = new Map();
   }
@@ -165,7 +168,8 @@ export class SnapshotStore {
     const frozen = await mapLimited(files, LINKS_IN_PARALLEL, async (file) => {
       let link = this.#links.get(file.name);
       const before = link === undefined ? kept.get(file.name) : undefined;
-      // After a restart, reuse the last snapshot's link and checksum if the inode is the same.
+      // `#links` is empty after a restart. If the last snapshot has a hard link to this same file,
+      // reuse it and its checksum.
       if (before && (await this.#disk.isLink(file.address, before.id))) link = { ...before };
       if (link === undefined || link.sizeBytes > file.sizeBytes || this.#corruptIds.has(link.id)) {
         link = await this.#link(file);
@@ -196,13 +200,13 @@ export class SnapshotStore {
     return dropped[areSound.indexOf(false)];
   }
 
-  /** Checksums and syncs the bytes that the files have gained since the last snapshot (D3). */
+  /** Checksums and fsyncs the bytes appended to each file since the last snapshot (D3). */
   async #secure(frozen: readonly (readonly [Link, StateFile])[]): Promise<void> {
     const grown = frozen.filter(([link, { sizeBytes }]) => link.sizeBytes < sizeBytes);
     await mapLimited(grown, FILES_IN_PARALLEL, async ([link, { sizeBytes, isIntact }]) => {
       const checksum = await this.#checksumAndSync(link.id, link, sizeBytes);
       if (checksum === null) throw new StoreError('STATE_CORRUPT', { file: link.name });
-      // Verify the file's internal checksums, or the snapshot's checksum could cover corrupt data.
+      // The new checksum cannot reveal earlier corruption, so verify the file's own checksums too.
       if ((await isIntact?.(this.#disk.addressOf(link.id), link.sizeBytes)) === false)
         throw new StoreError('CHECKSUM_MISMATCH', { file: link.name });
       Object.assign(link, { sizeBytes, checksum });
@@ -229,8 +233,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Clones another local Raft group's snapshot by hard links. The files get new ids, because a file
-   * keeps its id when appended to, and the two groups may append different content.
+   * Clones another local Raft group's snapshot by hard links. The files get new ids. Otherwise one
+   * id could come to name two different contents, as each group later appends its own data to a
+   * file.
    */
   async clone(source: SnapshotManifest, kept: readonly KeptFile[]): Promise<void> {
     const files: SnapshotFile[] = [];
@@ -246,7 +251,7 @@ export class SnapshotStore {
     return this.#random.bytes(ID_BYTES).toString('hex');
   }
 
-  /** The size of the files of which nothing has arrived yet. */
+  /** For a snapshot being received, the total size of the files whose transfer has not begun. */
   async missingBytes({ files }: SnapshotManifest): Promise<number> {
     const ids = new Set((await this.#disk.list()).map(idOf));
     return sumOf(files.filter(({ id }) => !ids.has(id)).map(({ sizeBytes }) => sizeBytes));
@@ -254,7 +259,7 @@ export class SnapshotStore {
 
   /** True if the file is here, intact and durable. Pin its snapshot with `hold` first. */
   async has(file: SnapshotFile): Promise<boolean> {
-    // A cleanup that began before the caller pinned the file may still delete it.
+    // Wait for a running cleanup: if it began before the file was pinned, it may still delete it.
     await this.#sweeping;
     return this.#isIntact(file.id, file);
   }
@@ -310,7 +315,7 @@ export class SnapshotStore {
     }
   }
 
-  /** The files for `StateMachine.restore`. */
+  /** Lists a snapshot's files, each with a function that reads and verifies it. */
   filesOf({ files }: SnapshotManifest): readonly KeptFile[] {
     return files.map((file) => ({
       ...file,
@@ -395,7 +400,7 @@ export class SnapshotStore {
       const id = idOf(name);
       return !needed.has(id) && (FILE_ID.test(id) || MANIFEST.test(id));
     });
-    // The manifests go first, so that none is left without its files.
+    // Reverse order puts `manifest-*` before the hex file ids, so no manifest outlives its files.
     for (const name of unneeded.sort().reverse()) await this.#disk.remove(name);
   }
 }

@@ -3,7 +3,7 @@ export interface StateFile {
   readonly name: string;
   readonly sizeBytes: number;
   readonly address: string;
-  /** Verifies the checksums embedded in the file from `fromBytes` on, through a hard link to it. */
+  /** Verifies the file's own checksums from `fromBytes` on, reading the snapshot's hard link. */
   readonly isIntact?: (linkAddress: string, fromBytes: number) => Promise<boolean>;
 }
 

@@ -79,7 +79,7 @@ export function createRpcTransport(options: RpcTransportOptions): RaftRpcTranspo
   const requireSender: RequireSender = (sender, opening) => {
     if (receiver === null)
       throw new StoreError('UNAVAILABLE', { reason: 'the node has not started' });
-    // Process the handshake before rejecting an unknown sender, as our peer list may be stale.
+    // Process the handshake (`opening`) first: it may add an unknown sender to our peer list.
     if (opening !== undefined) gate.hear(sender, opening);
     if (!streams.has(sender) || !gate.trusts(sender)) {
       throw new StoreError('PERMISSION_DENIED', { nodeId: sender });

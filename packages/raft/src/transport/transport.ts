@@ -49,7 +49,7 @@ export interface RaftTransport {
   start(receiver: TransportReceiver): void;
   /** Never blocks and never throws. Drops messages that do not fit in the queue. */
   send(to: NodeId, messages: readonly GroupMessage[]): void;
-  /** Tells a quiesced node to tick quickly. It may be lost like a message. */
+  /** Asks an idle node to resume its normal Raft tick rate. Delivery is not guaranteed. */
   wake(to: NodeId): void;
   /** Sends one snapshot transfer step. @throws StoreError UNAVAILABLE, TIMEOUT, receiver errors */
   sendSnapshot(to: NodeId, request: SnapshotRequest): Promise<SnapshotResponse>;

@@ -33,8 +33,8 @@ export function encodeMessage({ group, message }: GroupMessage): OutgoingMessage
 }
 
 /**
- * Checks and converts a received message. Numbers are safe integers and entries have no gaps, so
- * the core may assert this.
+ * Validates and converts a received Raft message. Rejects numbers that are not safe integers, and
+ * log entries with gaps, which would otherwise fail assertions later.
  *
  * @throws StoreError INVALID_ARGUMENT
  */

@@ -13,19 +13,22 @@ export interface BucketRecord {
    * the gateway creates from the client's request. `s3-protocol` reads them.
    */
   readonly configurations: Readonly<Record<string, string>>;
-  /** When DeleteBucket began to block writes, or null. The curator finishes or cancels it. */
+  /** When DeleteBucket began to block writes; null if no deletion is in progress. */
   readonly deletingSinceMs: number | null;
   /** Fencing token of the latest DeleteBucket attempt: its Raft log index; 0 before the first. */
   readonly deletionMark: number;
   /** Days for which deleted versions stay recoverable; 0 for none. Absent: the cluster default. */
   readonly windowDays?: number | undefined;
-  /** The original name of a bucket restored under a new name. KMS encryption contexts keep it. */
+  /**
+   * The original name of a bucket undeleted under a new name. KMS encryption contexts still use
+   * this name, because objects decrypt only with the context that encrypted them.
+   */
   readonly firstName?: string | undefined;
   /** The bucket's other former names after `firstName`, oldest first. */
   readonly laterNames?: readonly string[] | undefined;
 }
 
-/** The names that a bucket had before `undelete --as`, newest first. */
+/** The former names of a bucket that was undeleted under a new name, newest first. */
 export function formerNamesOf({ firstName, laterNames = [] }: BucketRecord): readonly string[] {
   return [...(firstName === undefined ? [] : [firstName]), ...laterNames].reverse();
 }

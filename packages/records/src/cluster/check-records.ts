@@ -11,7 +11,7 @@ export const CHECK_KINDS = [
   'verify',
   /** Looks for never-committed blobs that became old enough to delete since this check last ran. */
   'new-orphans',
-  /** Scans all blobs, not just recent ones, for those that no metadata references. */
+  /** Looks for blobs of any age that no metadata references. */
   'orphans',
 ] as const;
 
@@ -22,12 +22,12 @@ export type GroupCheck = Infer<typeof groupCheck>;
 export const groupCheck = z.strictObject({
   pgId: count,
   kind: z.enum(CHECK_KINDS),
-  /** The check's cursor: it resumes at the blobs that were created at this time. */
+  /** The consistency check resumes with the blobs that were created at this time. */
   fromMs: count,
-  /** When the check last finished (leader's clock). Null if it must rerun, as after an outage. */
+  /** When this consistency check last finished, by the Raft leader's clock. Null: it must rerun. */
   doneMs: count.nullable(),
   /** Incremented to restart this consistency check, which invalidates any run in progress. */
   revision: count,
-  /** The cluster map version when the check was last requested. It must not use an older map. */
+  /** The oldest cluster map version that the placement group's consistency check may use. */
   mapVersion: count,
 });

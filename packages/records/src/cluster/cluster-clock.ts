@@ -13,9 +13,9 @@ export interface ClockStatus {
 export interface ClockJump {
   /** How far the wall clock jumped. Positive is forwards. */
   readonly offsetMs: number;
-  /** True for a forward jump seen at startup, which may be just the time the cluster was off. */
+  /** True if the clock jumped ahead across a restart: the cluster may just have been off. */
   readonly isDowntime: boolean;
-  /** Time until the cluster trusts the new time. Null (never) if it is implausible or far back. */
+  /** Time until the cluster accepts the clock jump. Null if that will not happen automatically. */
   readonly acceptedInMs: number | null;
 }
 

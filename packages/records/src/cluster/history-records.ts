@@ -19,12 +19,12 @@ const position = z.object({ term: count, index: count });
  */
 export type Epoch = Infer<typeof epoch>;
 const epoch = position.extend({
-  /** Random id set by the term's first command. Until then it is empty, and `startedMs` is 0. */
+  /** A random id for this Raft term. Empty, with `startedMs` 0, until the term's first command. */
   id: text,
   startedMs: z.number(),
 });
 
-/** A committed position in the root Raft log, with its recent terms, oldest first. */
+/** A committed `index` of the root Raft log, and the last terms up to it (`epochs`), ascending. */
 export interface History {
   readonly epochs: readonly Epoch[];
   readonly index: number;
@@ -32,9 +32,12 @@ export interface History {
   readonly timeMs?: number | undefined;
   /** Set by a metadata node: each peer's last reported position in the root Raft group's log. */
   readonly peers?: readonly (readonly [nodeId: string, index: number])[] | undefined;
-  /** Each index group's last committed entry. Set only in what a metadata node saves to disk. */
+  /** Each index group's last committed entry. Metadata nodes save it to disk, but never send it. */
   readonly committed?: readonly (readonly [group: string, entry: LogPosition])[];
-  /** The log index last saved on each disk, to detect its rollback. Only in the data directory. */
+  /**
+   * The Raft log index last saved on each storage disk. A disk found with a lower one was restored
+   * from an old copy. Set only in the record that a server keeps in its data directory.
+   */
   readonly disks?: readonly (readonly [diskId: string, index: number])[];
 }
 
@@ -45,18 +48,18 @@ export const historySchema: z.ZodType<History> = z.object({
   peers: z.array(z.tuple([text, count])).optional(),
 });
 
-/** The state that metadata nodes exchange before they trust each other's logs. */
+/** What metadata nodes exchange to detect that a Raft log was rolled back or has diverged. */
 export type Handshake = Infer<typeof handshakeSchema>;
 export const handshakeSchema = z.object({
   nodeId: text,
   host: text,
   port: count,
   history: historySchema,
-  /** Number of disaster recoveries that the node knows of. `history` may not show them all yet. */
+  /** Number of disaster recoveries so far, as derived from the node's current Raft term. */
   recoveryEpoch: count,
   /** True when the node needs no other vote to lead. */
   isAlone: z.boolean(),
-  /** The metadata nodes as of the root log index `mapVersion`. */
+  /** The metadata nodes in version `mapVersion` of the cluster map. */
   members: z.array(z.object(metadataNode.shape)),
   mapVersion: count,
   /** The last log position of each Raft group that has moved away from the node. */

@@ -7,7 +7,7 @@ import type { Infer } from '../field-schemas';
 import { lineageSchema } from './revocation-records';
 
 const NAME_LENGTH_MAX = 512;
-/** Length limit of a stored policy. IAM's own limits per principal are 6,144 to 10,240. */
+/** Length limit of any stored policy document. Far above IAM's quotas on policy size. */
 const DOCUMENT_LENGTH_MAX = 131_072;
 const LIST_LENGTH_MAX = 1_000;
 const POLICY_VERSIONS_MAX = 5;
@@ -116,7 +116,7 @@ const accessKey = z.strictObject({
   /** The secret key, encrypted with the root key. A hash could not verify signatures. */
   sealedSecretKey: ciphertext,
   accountId: name,
-  /** The key's user; null for the account root. Not a real user if `webIdentity` is set. */
+  /** The key's user; null for the account root. With `webIdentity`, an id of the OpenID user. */
   userName: name.nullable(),
   /** Set for a key issued after an OpenID Connect sign-in. The key acts as the role named here. */
   webIdentity: z
@@ -152,7 +152,7 @@ const oidcProvider = z.strictObject({
   tags,
 });
 
-/** A key for session tokens, created by the first gateway. The newest encrypts; all decrypt. */
+/** A key that encrypts STS session tokens. New tokens use the newest; older keys only decrypt. */
 export type TokenKeyRecord = Infer<typeof tokenKey>;
 const tokenKey = z.strictObject({
   keyId: name,
@@ -203,10 +203,7 @@ export interface IdentityEntry {
   readonly record: IdentityRecords[IdentityKind];
 }
 
-/**
- * Returns the name under which a record of an account is stored: `123456789012/alice`. Accounts,
- * access keys and token keys are stored under their own ids instead.
- */
+/** Returns the storage key of an account's user, role or similar entity: `123456789012/alice`. */
 export function identityName(accountId: string, name: string): string {
   return `${accountId}/${name.toLowerCase()}`;
 }

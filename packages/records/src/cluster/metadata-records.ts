@@ -20,7 +20,7 @@ export const metadataAddress = z.strictObject({
 
 export type MetadataNodeEntry = Infer<typeof metadataNode>;
 export const metadataNode = metadataAddress.extend({
-  /** Identifies the log of the node, as reported at its first start; null before that. */
+  /** The random id that the node gave its Raft log on creation; null until it first reports it. */
   incarnation: name.nullable(),
   /**
    * A `joining` node becomes a Raft `voter` once it has caught up; the `leaving` node that it
@@ -38,9 +38,8 @@ export const metadataNode = metadataAddress.extend({
 export const METADATA_ID_SUFFIX_BYTES = 3;
 const METADATA_ID_SUFFIX = new RegExp(`-[0-9a-f]{${2 * METADATA_ID_SUFFIX_BYTES}}$`);
 
-/** Returns the name of the server that runs a metadata node. Its storage node has that name. */
+/** Returns the name of the server that runs a metadata node: the id without its random suffix. */
 export function serverNameOf(metadataId: string): string {
-  // A standalone metadata node's id has no random suffix, and is returned unchanged.
   return metadataId.replace(METADATA_ID_SUFFIX, '');
 }
 
@@ -103,8 +102,8 @@ export interface GroupMembership {
 }
 
 /**
- * Returns a voter of a zone that has half of all votes although three zones have voters. The loss
- * of that zone would stop the cluster. Undefined while the voters are changing.
+ * Returns a voter to remove because its zone has at least half of the votes, so losing that zone
+ * would lose the quorum. Undefined with fewer than three voting zones, or while voters change.
  */
 export function surplusVoter<Node extends Pick<MetadataNodeEntry, 'zone' | 'state'>>(
   nodes: readonly Node[],

@@ -1,6 +1,6 @@
 /**
- * Each disaster recovery or restore begins a recovery epoch with its own range of Raft terms, so a
- * term reveals its epoch. See docs/decisions/0029-recovery.md.
+ * Each forced recovery of the metadata, or restore of it from a backup, begins a recovery epoch
+ * with its own range of Raft terms. See docs/decisions/0029-recovery.md.
  */
 import type { DocumentKind } from './document-kind';
 import type { History, LogPosition } from './history-records';
@@ -8,11 +8,11 @@ import type { MetadataNodeEntry } from './metadata-records';
 
 export const TERMS_PER_RECOVERY = 1e9;
 /**
- * How far each disaster recovery advances the counters behind version ids and event positions, so
- * that none is reused. It covers 115 days of lost log entries at 10,000 per second.
+ * A disaster recovery may lose log entries that issued version ids and event positions. To reuse
+ * none, it advances their counters by this much: 115 days' worth at 10,000 per second.
  */
 export const SERIALS_PER_RECOVERY = 1e11;
-/** Limit on disaster recoveries: each skips ahead in the 45-bit counter that version ids embed. */
+/** Limit on disaster recoveries: each uses up 1e11 values of the 45-bit version id counter. */
 export const RECOVERY_EPOCH_MAX = 200;
 
 /** The command that marks a disaster recovery. Written offline into a Raft log, never proposed. */
@@ -23,15 +23,15 @@ export const RECOVERY = 'recovery' as DocumentKind<Recovery>;
 export const DELETION_HOLD = `${RECOVERY}/hold`;
 export const LAST_RECOVERY = `${RECOVERY}/last`;
 
-/** The last log entry of a Raft group that survived a recovery. Later changes are lost. */
+/** The last log entry that a disaster recovery kept for one Raft group. Later ones are lost. */
 export interface KeptPoint {
   readonly group: string;
   readonly index: number;
-  /** Wall-clock time of the log entry; 0 when unknown. */
+  /** Wall-clock time of the Raft entry at `index`; 0 when unknown. */
   readonly timeMs: number;
 }
 
-/** The last root log entry that a server is known to have seen, but a disaster recovery lost. */
+/** The last entry of the `root` Raft group that `server` saw, but a disaster recovery lost. */
 export interface LostHistory {
   readonly server: string;
   readonly index: number;
@@ -45,7 +45,7 @@ export interface Recovery {
   readonly server: string;
   /** The name of the restored backup; null for a recovery from a replica. */
   readonly backup: string | null;
-  /** The last surviving log entry of each Raft group, `root` first. */
+  /** For each Raft group, `root` first, the last log entry that this disaster recovery kept. */
   readonly points: readonly KeptPoint[];
   /** Evidence that log entries existed beyond those recovered; null if there is none. */
   readonly lost: LostHistory | null;
@@ -74,12 +74,15 @@ export function serialOf({ term, index }: LogPosition): number {
   return recoveryEpochOfTerm(term) * SERIALS_PER_RECOVERY + index;
 }
 
-/** Returns the root log index in `serial`, by removing the offset added per disaster recovery. */
+/** Returns the Raft log index in `serial`, which is that index plus a disaster recovery offset. */
 export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }
 
-/** Sets `recovery.lost` to `seen`, unless a surviving or lost root log entry is at least as new. */
+/**
+ * Records that a disaster recovery lost the root Raft log entry `seen`. Changes nothing unless
+ * `seen` is newer than both the last recovered entry and the lost entry already on record.
+ */
 export function withLostHistory(recovery: Recovery, seen: LostHistory | null): Recovery {
   const knownMs = Math.max(recovery.points[0]?.timeMs ?? 0, recovery.lost?.timeMs ?? 0);
   return seen !== null && seen.timeMs > knownMs ? { ...recovery, lost: seen } : recovery;

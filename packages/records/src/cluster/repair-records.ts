@@ -24,7 +24,7 @@ const verification = z.strictObject({
 export type StuckMove = Infer<typeof stuckMove>;
 const stuckMove = z.strictObject({
   pgId: count,
-  /** Blobs whose shard the last backfill attempt could not rebuild; 0 if it threw an error. */
+  /** How many blobs the last backfill attempt failed to rebuild; 0 if an error cut it short. */
   blobs: count,
 });
 
@@ -42,7 +42,7 @@ export const repairReport = z.strictObject({
   groupsUnverified: count,
   /** The shard slot moves that keep failing; absent when there are none. */
   stuckMoves: z.array(stuckMove).max(STUCK_MOVES_MAX).optional(),
-  /** The running verification, or the last one. */
+  /** Progress of the current or last run that reads shards back from disk to verify them. */
   verification: verification.nullable(),
 });
 

@@ -7,7 +7,7 @@ import type { DocumentKind } from './document-kind';
 
 /** The first state machine version that records who created an access key or a trust policy. */
 export const LINEAGE_APPLY_VERSION = 28;
-/** Longest recorded chain of principals in which each created the next one's credentials. */
+/** Maximum length of a credential's recorded ancestry: its creator, that one's creator, etc. */
 export const LINEAGE_LENGTH_MAX = 32;
 
 /** The chain of principals that created a credential or trust policy. Revocation follows it. */
@@ -18,13 +18,13 @@ export const lineageSchema = z
       /** The unique id of a user, role or web identity, or the account id of a root. */
       id: z.string().min(1).max(128),
       /**
-       * How often this principal had been revoked and reinstated before it issued the credential.
-       * This tells, without a clock, which revocations came after the credential.
+       * How often the principal `id` had been revoked and reinstated when it issued the credential.
+       * Any revocation beyond this count came after the credential, whatever the clocks say.
        */
       generation: count,
       /**
-       * When this principal created the access key or trust policy. Null for a temporary session,
-       * which is revoked regardless of its age.
+       * When the principal `id` created the access key or trust policy. Null if it created a
+       * temporary session instead, because revocation ends sessions regardless of their age.
        */
       timeMs: count.nullable(),
       /** The principal's ARNs and access key ids, which identify it even after their deletion. */
@@ -39,17 +39,17 @@ export interface RevocationRecord {
   readonly name: string;
   /** True from when the principal's credentials are revoked until the principal is reinstated. */
   readonly isSuspended: boolean;
-  /** Oldest first. Entry N revokes credentials issued after access had been restored N times. */
+  /** Oldest first. Entry N covers credentials issued after the principal's Nth reinstatement. */
   readonly revocations: readonly {
     readonly revokedMs: number;
-    /** Also revokes the keys and trust policies that this user or role made from this time on. */
+    /** Keys and trust policies that the revoked user or role created since then are revoked too. */
     readonly sinceMs: number;
     /** The principal's own access keys at the time of the revocation. */
     readonly keyIds: readonly string[];
-    /** True if undone. The entry is kept, because credentials refer to revocations by index. */
+    /** True if the revocation was undone. It stays, as credentials refer to array positions. */
     readonly isUndone: boolean;
   }[];
 }
 
-/** The type of metadata record that holds a principal's revocations, keyed by its unique id. */
+/** The type of metadata record that lists when a user's or role's credentials were revoked. */
 export const REVOCATION: DocumentKind<RevocationRecord> = 'revocation';

@@ -15,7 +15,7 @@ const usage = z.strictObject({
 });
 /** The versions that a scan has queued for replication. */
 const copyRequests = z.strictObject({ versions: count, bytes: count });
-/** Version counts of a scan that encrypts data or rewraps keys. `reason` is the last error code. */
+/** Progress, in object versions, of an encryption or rewrap scan. `reason` is the last error. */
 const encryption = z.strictObject({
   seen: count,
   changed: count,
@@ -38,7 +38,7 @@ const lifecycle = z.strictObject({
   actions: dictionaryOf(name, count, 32),
 });
 
-/** Limits on the object keys listed in the report of a bucket's point-in-time rollback. */
+/** The maximum number of keys listed in the report of a bucket's point-in-time rollback. */
 export const NAMED_KEYS_MAX = 1_000;
 export const NAMED_BYTES_MAX = 64 * 1024;
 /** The parameters of a bucket's point-in-time rollback, and its key counts by outcome. */
@@ -65,9 +65,9 @@ export const SCAN_RESULTS = {
   'replication-pending': copyRequests,
   /** Requeues versions whose replication FAILED, if a rule still names their destination. */
   'replication-retry': copyRequests,
-  /** Queues the versions that match a rule but have no replication state for its destination. */
+  /** Queues existing versions that match a replication rule but were never queued for it. */
   'replication-backfill': copyRequests,
-  /** Not a real scan: the replication destinations that `verify --repair` has yet to finish. */
+  /** Scans nothing. It only records the replication destinations whose repair is unfinished. */
   'replication-repair': z.array(name).max(1_000),
   /** A dry run of new lifecycle rules: counts what they would expire, and deletes nothing. */
   'lifecycle-preview': lifecycle,
@@ -106,7 +106,7 @@ export interface BucketScan<Purpose extends ScanPurpose = ScanPurpose> {
   readonly startedMs: number;
   /** Null while the scan runs. */
   readonly finishedMs: number | null;
-  /** Root log index of the last change. */
+  /** The root Raft log index at which this record was last written. */
   readonly revision: number;
   /** The scan has finished every key up to this one; null at the start. */
   readonly afterKey: string | null;

@@ -4,7 +4,7 @@ const count = z.number().int().min(0);
 const nodeIds = z.array(z.string()).readonly();
 
 const fileSchema = z.object({
-  /** A random file id. Of two files with the same id, one is a prefix of the other. */
+  /** A random file id. It stays the same when the file is appended to. */
   id: z.string().regex(/^[0-9a-f]{24}$/),
   /** The file's name in the key-value store, without a directory. */
   name: z.string().regex(/^\w[\w.-]{0,63}$/),

@@ -3,10 +3,10 @@ import type { IndexCommandName, IndexCommands } from '../commands/index-commands
 import type { RootCommandName, RootCommands } from '../commands/root-commands';
 
 /**
- * The free space on the volume of a metadata node. `ample`: enough for everything. `short`: only a
- * reserve is left, which growing data may not use. `scarce`: less than half of the reserve is left.
- * `exhausted`: the node can only store votes. Nodes exchange the position in this list as a number
- * from 0, so keep the order.
+ * The free space on the volume of a metadata node. `ample`: enough for everything. `short`: only
+ * the reserve for deletes and other urgent writes is left. `scarce`: less than half of that is
+ * left. `exhausted`: the node can only store its Raft votes. Nodes send a level as its index in
+ * this list, so keep the order.
  */
 export const SPACE_LEVELS = ['ample', 'short', 'scarce', 'exhausted'] as const;
 export type SpaceLevel = (typeof SPACE_LEVELS)[number];
@@ -35,9 +35,9 @@ const MIN_SPACE_LEVELS: {
 } = {
   InitializeCluster: 'scarce',
   CreateBucket: 'ample',
-  // Allowed on low disk space, so that public access can still be blocked.
+  // Allowed even when space is `short` (low), so that public access can still be blocked.
   SetBucketConfiguration: ({ document }) => (document === null ? 'scarce' : 'short'),
-  // Allowed on low disk space, so that an access key can still be revoked.
+  // Allowed even when disk space is `short` (low), so that an access key can still be revoked.
   CommitIdentities: 'short',
   SetBucketVersioning: 'scarce',
   MarkBucketDeleting: 'scarce',
@@ -92,7 +92,7 @@ const MIN_SPACE_LEVELS: {
   SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
 
   CommitVersion: 'ample',
-  // Creating a delete marker adds a record, so it needs more free space than deleting a version.
+  // A delete marker adds a record, so it is refused at `scarce`, the lowest free space level.
   DeleteVersion: ({ versioning, versionId }) =>
     versioning === 'unversioned' || versionId !== null ? 'scarce' : 'short',
   UpdateVersion: 'short',
@@ -110,7 +110,7 @@ const MIN_SPACE_LEVELS: {
   NoteAccess: 'short',
   CreateUpload: 'ample',
   CommitPart: 'ample',
-  // Allowed when space is short, because the new version's record replaces those of the parts.
+  // Allowed on less free space than CommitPart, as one version record replaces the part records.
   CompleteUpload: 'short',
   AbortUpload: 'scarce',
   FenceBucket: 'scarce',

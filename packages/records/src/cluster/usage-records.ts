@@ -1,4 +1,4 @@
-/** The usage records that quotas limit. See docs/decisions/0024-scans-quotas-and-reports.md. */
+/** Storage usage counters for quotas. See docs/decisions/0024-scans-quotas-and-reports.md. */
 
 export interface Amount {
   /** Total size of all versions and of the parts of open uploads. */
@@ -17,16 +17,16 @@ export interface MeteredUsage extends Amount {
   readonly weekBytes: number;
   /** The quota that writes in progress have reserved. */
   readonly reserved: Amount;
-  /** Removed versions that the recovery window retains. They also count against quotas. */
+  /** Deleted or overwritten versions that are kept for undelete. They count against quotas. */
   readonly kept: Amount;
   /** Metadata that counts against a size quota. Absent in responses of release 1.0. */
   readonly metadataBytes?: number;
 }
 
-/** The state machine version from which quotas count metadata and deleted buckets are reclaimed. */
+/** The first state machine version that counts metadata against size quotas. */
 export const METADATA_CHARGES_SINCE = 28;
 
-/** The part of a size quota that one index group enforces. See decision 47. */
+/** How much metadata a bucket or account may store in one index Raft group (decision 47). */
 export interface MetadataBudget {
   /** The bucket owner's canonical id. */
   readonly account: string;
@@ -36,8 +36,9 @@ export interface MetadataBudget {
 }
 
 /**
- * How long a bucket's write acknowledgements are delayed while its Raft groups each take a snapshot
- * for a scan. If write A was acknowledged before write B began, the scan then cannot see only B.
+ * How long each Raft group withholds a bucket's write acknowledgements after taking its snapshot
+ * for a scan. All groups take theirs within this time, so a write that one snapshot missed is
+ * acknowledged only after the last. The scan thus never sees a write but misses an earlier one.
  */
 export const SCAN_HOLD_MS = 250;
 

@@ -9,13 +9,15 @@ import { isHexId, isPlainCommit } from './plain-commit';
 import { ROOT_ARGS } from './root-commands';
 
 /**
- * Version of the command envelope. Commands are deterministic and idempotent by `commandId`: the
- * state machine keeps results for `COMMAND_RETRY_WINDOW_MS` and rejects an older command with
- * COMMAND_EXPIRED. The time comes from the leader's hybrid clock and is stored in the log entry.
+ * Format version of `Command`.
+ *
+ * Commands are deterministic: they see only the leader's timestamp in their log entry. They are
+ * also idempotent by `commandId`: the state machine keeps results for `COMMAND_RETRY_WINDOW_MS`,
+ * and rejects a command older than that with COMMAND_EXPIRED.
  */
 export const COMMAND_VERSION = 1;
 export const COMMAND_RETRY_WINDOW_MS = 5 * 60_000;
-/** Oldest blob that a commit accepts, so that orphan collection can safely delete older ones. */
+/** A commit rejects older blobs, because garbage collection may delete them as unreferenced. */
 export const BLOB_COMMIT_AGE_MAX_MS = 12 * 3_600_000;
 /** Minimum age for collecting an unreferenced blob. A younger one may still be committed. */
 export const ORPHAN_AGE_MIN_MS = 24 * 3_600_000;
@@ -30,8 +32,8 @@ export interface Command<Name extends string = string, Args = unknown> {
   readonly issuedMs: number;
   readonly args: Args;
   /**
-   * The number of index groups just after the target group last split in two, as far as the
-   * proposer knows. Detects commands that were routed by an outdated cluster map.
+   * The target index group's latest split known to the proposer, identified by the total number of
+   * index groups just after it. Detects commands that were routed by an outdated cluster map.
    */
   readonly split?: number;
 }

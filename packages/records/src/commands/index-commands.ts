@@ -128,11 +128,11 @@ const actor = z.strictObject({
 }) as z.ZodType<Actor>;
 const tracking = z.custom<Tracking>(isTracking);
 /**
- * Set if the write may overwrite an object that a running import has not copied yet. The bucket's
- * history before this write then counts as incomplete. Since state machine version 28.
+ * Set if the write may overwrite an object that a running import has not copied yet. The bucket
+ * then cannot be restored to a time before this write. Since state machine version 28.
  */
 const mayReplaceUncopied = z.literal(true).optional();
-/** This index group's share of the metadata bytes that a size quota allows, if there is one. */
+/** The bucket's or account's metadata size quota, if any, divided by the number of index groups. */
 const budget = z.strictObject({ account: text, scope: text, bytes: count }).optional();
 const removal = { sequence: count, serial: count };
 /** Common fields of a write whose permission depends on the version that it replaces or changes. */
@@ -140,8 +140,8 @@ const decided = {
   /** The caller, for the Object Lock audit log. Locks are enforced even if it is absent. */
   actor: actor.optional(),
   /**
-   * The target version's owner, tags and ACL when the request was authorized; null without a
-   * version, and absent when the permission does not depend on them. If they differ now, the
+   * The target version's owner, tags and ACL when the request was authorized; null if no version
+   * existed, and absent when the permission does not depend on them. If they differ now, the
    * command fails with VERSION_CHANGED. Uploaded data is kept, so the gateway can retry.
    */
   decidedOn: z
@@ -153,11 +153,15 @@ const decided = {
 /** New states for the copies of a version in other regions. */
 export type ReplicationUpdate = Infer<typeof replicationUpdate>;
 const replicationUpdate = z.strictObject({
-  /** New states by destination. PENDING queues the version for replication, unless `isOverdue`. */
+  /**
+   * New states by destination. PENDING queues the version for replication, unless the state has
+   * `isOverdue` set, which only marks an already pending copy as late.
+   */
   states: replication.nonoptional(),
   /**
-   * Time of the last tag or ACL change that the copy includes, or 0. A new state of COMPLETED or
-   * FAILED is ignored if they have changed since, or the copy is already COMPLETED (R-12).
+   * Time of the last tag or ACL change that was sent to the destination, or 0. A report of
+   * COMPLETED or FAILED is ignored if the version's tags or ACL have changed since then, or if the
+   * destination's state is already COMPLETED (R-12).
    */
   changedMs: count,
   /** The region that made the change at `changedMs`. Breaks ties within one millisecond. */
@@ -172,7 +176,7 @@ const condition = z.discriminatedUnion('place', [
     place: z.literal('noncurrent'),
     /** The version must have become noncurrent at this time or earlier (L-7). */
     sinceMsMax: z.number(),
-    /** At least this many noncurrent versions are newer (L-8). */
+    /** The key must have at least this many noncurrent versions newer than this one (L-8). */
     newerMin: count.max(NEWER_VERSIONS_MAX),
   }),
 ]);
@@ -184,10 +188,10 @@ const recordKey = z.custom<Uint8Array>(
 
 export const INDEX_ARGS = {
   /**
-   * Adds a version as the current one, or if replicated, at the position of the time in its id. No
+   * Adds a version as the current one. A replica is instead ordered by the timestamp in its id. No
    * effect when the key has this version already. Errors: BUCKET_FENCED, PRECONDITION_FAILED (also
-   * for a replicated version that cannot be ordered), KEY_NOT_FOUND, INVALID_ARGUMENT (a blob too
-   * old to commit), QUORUM_NOT_REACHED (the writer's cluster map is too old).
+   * if too many versions are newer than a replica), KEY_NOT_FOUND, INVALID_ARGUMENT (a blob too old
+   * to commit), QUORUM_NOT_REACHED (the writer's cluster map is too old).
    */
   CommitVersion: z.strictObject({
     budget,
@@ -215,13 +219,13 @@ export const INDEX_ARGS = {
     versionId: text.nullable(),
     owner: text,
     precondition,
-    /** Attributes of the new delete marker. Only with `versionId` null. */
+    /** Attributes of the delete marker that a delete without a version id creates. */
     marker: marker.optional(),
   }),
   /**
    * Changes a version's tags, ACL, lock or replication state in place (V-23). `versionId` null
    * means the current version. An absent field stays unchanged. Errors: KEY_NOT_FOUND when no
-   * version matches `versionId` and `sequence`; BUCKET_FENCED; DELETE_MARKER with
+   * version matches; BUCKET_FENCED when the bucket is being deleted; DELETE_MARKER with
    * `detail.versionId` for a change to a delete marker's tags or ACL.
    */
   UpdateVersion: z.strictObject({
@@ -229,14 +233,14 @@ export const INDEX_ARGS = {
     ...address,
     ...decided,
     versionId: text.nullable(),
-    /** The expected sequence of the version, in case a newer write has reused version id `null`. */
+    /** The version's expected sort number. It tells apart versions that reuse the id `null`. */
     sequence: count.optional(),
     /**
-     * For a local tag or ACL change, this region's name. For a replicated one, its original time
-     * and region. A change made before the version's last change has no effect.
+     * Orders tag and ACL changes across regions: one older than the version's last is ignored. A
+     * local change gives this region's name, and a replicated one its original time and region.
      */
     change: z.union([name, z.custom<AttributeChange>(isAttributeChange)]).optional(),
-    /** The destinations to which this update is replicated if the version is a replica (R-9). */
+    /** Where to replicate this update if the version itself came from another region (R-9). */
     replicaCopies: replication.optional(),
     replication: replicationUpdate.optional(),
     tags: tags.optional(),
@@ -244,8 +248,9 @@ export const INDEX_ARGS = {
     /** The new Object Lock retention; null removes it. */
     retention: retention.nullable().optional(),
     /**
-     * True to release the event hold, which keeps extending the retention while it is on. The
-     * stored date is used if `retention` is absent or its `untilMs` is 0.
+     * True to release the Object Lock event hold, which locks a version until its release and for a
+     * set period after. The stored retain-until date still applies unless `retention` gives a later
+     * one.
      */
     releasesEventHold: z.literal(true).optional(),
     isHeld: z.boolean().optional(),
@@ -254,8 +259,9 @@ export const INDEX_ARGS = {
   }),
   /**
    * Applies a due lifecycle action, if the version is unchanged since planning and meets
-   * `condition` (L-17). Errors: PRECONDITION_FAILED, OBJECT_LOCKED, BUCKET_FENCED; for invalid
-   * `data`, as `CommitVersion`. On rejection, the blobs in `data` are queued for deletion.
+   * `condition` (L-17). Errors: PRECONDITION_FAILED, OBJECT_LOCKED, BUCKET_FENCED. A transition may
+   * pass a new copy of the object's bytes in `data`. That copy is validated as in `CommitVersion`,
+   * and is queued for deletion if the command is rejected.
    */
   ApplyLifecycle: z.strictObject({
     ...address,
@@ -266,7 +272,10 @@ export const INDEX_ARGS = {
     tracking: tracking.optional(),
     /** The version's fingerprint (`lifecycleStamp`) when this lifecycle action was planned. */
     stamp: text,
-    /** Destinations without a replication rule: pending copies to them do not block this (L-20). */
+    /**
+     * Replication destinations that no rule names any more. Pending replication normally blocks a
+     * lifecycle action, but not if it is to one of these (L-20).
+     */
     abandoned: z.array(text).max(1_000).optional(),
     dueMs: z.number(),
     effect: z.discriminatedUnion('kind', [
@@ -278,7 +287,7 @@ export const INDEX_ARGS = {
       }),
     ]) as z.ZodType<LifecycleEffect>,
     condition,
-    /** The verified copy that replaces the bytes in a transition; null when they stay. */
+    /** The object's data as rewritten for its new storage class; null if it was not rewritten. */
     data: data.nullable(),
   }),
   /**
@@ -298,12 +307,12 @@ export const INDEX_ARGS = {
   }),
   /**
    * Compare-and-set: rewraps a version's data key, or replaces its plaintext by encrypted `data`.
-   * Errors: PRECONDITION_FAILED, BUCKET_FENCED; for invalid `data`, as `CommitVersion`.
+   * Errors: PRECONDITION_FAILED, BUCKET_FENCED, and those of `CommitVersion` for invalid `data`.
    */
   SetEncryption: z.strictObject({
     ...address,
     versionId: text,
-    /** The expected fingerprint of the version's mutable attributes, from `lifecycleStamp`. */
+    /** The version's `lifecycleStamp` as the caller read it. The command fails if it differs. */
     stamp: text,
     expectedKey: text.nullable(),
     encryption: attributes.encryption.nonoptional(),
@@ -351,19 +360,22 @@ export const INDEX_ARGS = {
   }),
   /**
    * Erases deleted versions that are still recoverable, and records each in the Object Lock audit
-   * log. May stop early after large versions. Returns the bytes and versions freed.
+   * log. Stops early once it has freed many blobs. Returns the bytes and versions freed.
    */
   PurgeVersions: z.strictObject({
     ...address,
     versions: z.array(z.strictObject(removal)).max(KEYS_PER_COMMAND_MAX),
   }),
-  /** Lets a new bucket accept imported versions. Must be applied before the bucket is created. */
+  /**
+   * Starts a bucket's import. Must be applied before the bucket is created, so that every client
+   * delete is recorded and the import cannot undo it.
+   */
   OpenImport: z.strictObject({ bucketId: hexId }),
-  /** Ends a bucket's import, and deletes the import state of `keys`. */
+  /** Ends a bucket's import from another store, and deletes the `ImportedKey` records of `keys`. */
   CloseImport: z.strictObject({ bucketId: hexId, keys: z.array(key).max(KEYS_PER_COMMAND_MAX) }),
   /**
-   * Updates an imported version to the source's current `attributes`; null deletes the version.
-   * Errors: PRECONDITION_FAILED if a client has changed the version here; OBJECT_LOCKED.
+   * Mirrors a change in the store that a version was imported from; null `attributes` deletes it.
+   * Errors: PRECONDITION_FAILED if a client has changed our copy; OBJECT_LOCKED.
    */
   FollowSource: z.strictObject({
     ...address,
@@ -381,7 +393,7 @@ export const INDEX_ARGS = {
       })
       .nullable(),
   }),
-  /** Records the problems and the retry time of importing a key. No effect after the import. */
+  /** Records why a key failed to import and when to retry. Ignored once the import has ended. */
   ReportImportedKey: z.strictObject({
     ...address,
     report: z
@@ -420,8 +432,8 @@ export const INDEX_ARGS = {
     }) as z.ZodType<Omit<UploadRecord, 'initiatedMs'>>,
   }),
   /**
-   * Adds or replaces a part. Errors: UPLOAD_NOT_FOUND, BUCKET_FENCED, INVALID_ARGUMENT,
-   * QUORUM_NOT_REACHED (its shards were placed by an outdated cluster map).
+   * Adds or replaces a multipart upload's part. Errors: UPLOAD_NOT_FOUND, INVALID_ARGUMENT,
+   * BUCKET_FENCED (being deleted), QUORUM_NOT_REACHED (shards placed by an outdated cluster map).
    */
   CommitPart: z.strictObject({
     budget,
@@ -460,10 +472,11 @@ export const INDEX_ARGS = {
   /** Aborts a multipart upload. Errors: UPLOAD_NOT_FOUND. */
   AbortUpload: z.strictObject({ ...address, uploadId }),
   /**
-   * Blocks or unblocks additions to a bucket that is being deleted. `mark` is the attempt's fencing
-   * token, and cannot lift a later attempt's fence. Cancel the attempt in the root group before
-   * unblocking, or a process still running it could remove new data. Returns whether versions or
-   * uploads remain in this index group. The caller aborts the uploads before RemoveBucket.
+   * Blocks or unblocks additions to a bucket that is being deleted. `mark` is the deletion's
+   * fencing token, from MarkBucketDeleting; it cannot lift a later deletion's block. Cancel the
+   * deletion with that command before unblocking, or a process still running it could remove new
+   * data. Returns whether this index group still has versions or uploads of the bucket. The caller
+   * must abort those uploads before it sends RemoveBucket.
    */
   FenceBucket: z.strictObject({ bucketId: hexId, isFenced: z.boolean(), mark: count }),
   /**
@@ -504,8 +517,8 @@ export const INDEX_ARGS = {
    */
   CorrectMeter: z.strictObject({ bucketId: hexId, revision: count, bytes: z.int() }),
   /**
-   * Reserves `amount` of a bucket's quota for a minute; null releases it (Q-5). Returns the time of
-   * this Raft entry. Errors: INVALID_ARGUMENT with `detail.limit`.
+   * Reserves `amount` of a bucket's quota for a minute; null releases reservation `id`. Returns
+   * this Raft entry's timestamp. Errors: INVALID_ARGUMENT if the bucket has too many reservations.
    */
   ReserveRoom: z.strictObject({
     bucketId: hexId,
@@ -514,11 +527,12 @@ export const INDEX_ARGS = {
   }),
   /**
    * Moves half of this index group's key space to a new group, as of this log entry. `split` is the
-   * number of groups afterwards. `incarnations` are the ids of the voters' log directories. Errors:
-   * PRECONDITION_FAILED if another group must split first, or `SweepGroup` is unfinished.
+   * number of groups afterwards. `incarnations` are the ids of the voters' WALs, by which a node
+   * can tell that it has lost its disk since. Errors: PRECONDITION_FAILED if another group must
+   * split first, or this one is still deleting the records that its last split moved away.
    */
   SplitGroup: z.strictObject({ split, incarnations: z.array(name).max(METADATA_NODES_MAX) }),
-  /** Deletes records that a split moved to another group. `next` is the cursor; null at the end. */
+  /** Deletes `keys` that a split moved away. The next batch starts at `next`; null if done. */
   SweepGroup: z.strictObject({
     split,
     keys: z.array(recordKey).max(1_000),
@@ -535,10 +549,10 @@ export const INDEX_ARGS = {
    * Unreferenced blobs are ignored.
    */
   MarkBlobsLost: z.strictObject({ blobIds: z.array(blobId).max(10_000) }),
-  /** Clears the lost mark of blobs that are decodable again, and queues their missing shards. */
+  /** Unmarks lost blobs that are decodable again, and queues repairs of their missing shards. */
   MarkBlobsFound: z.strictObject({
     missing: z.array(missing).max(10_000),
-    /** True to queue the blobs for a move out of their placement group, which was evacuated. */
+    /** True to also queue the blobs for a move, because their placement group is being emptied. */
     mustMove: z.boolean(),
   }),
   /**
@@ -550,7 +564,7 @@ export const INDEX_ARGS = {
     oldBlobId: blobId,
     blob,
     missing: z.array(missing).max(32),
-    /** The cluster map version with which the writer checked the new blob's shard locations. */
+    /** Version of the cluster map in which the writer saw that `blob` is on the right disks. */
     mapVersion: count,
   }),
 };

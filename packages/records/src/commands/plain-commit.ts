@@ -5,9 +5,9 @@ import { isTracking } from '../objects/rewind-records';
 import { ATTRIBUTE_CHECKS } from '../objects/version-attributes';
 
 /**
- * The fields of the most common commit: an inline object without conditions or checksum. It is
- * validated without Zod, which takes as long as applying it. This fast path accepts nothing that
- * the schema rejects, and leaves all other commits to the schema.
+ * The fields of the most common commit: an inline object without conditions or checksum. Such
+ * commits are validated by hand, because Zod would double their cost. This fast path accepts
+ * nothing that the Zod schema rejects, and leaves all other commits to that schema.
  */
 const COMMIT_FIELDS = [
   'bucketId',

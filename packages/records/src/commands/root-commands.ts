@@ -140,15 +140,15 @@ export const ROOT_ARGS = {
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
   ]),
   /**
-   * Removes a bucket, after the deletion attempt with the id `mark` has blocked all writes and
-   * found it empty. If the bucket can be undeleted, its record is kept. Idempotent. Errors:
-   * INVALID_ARGUMENT if the attempt was cancelled.
+   * Removes a bucket once its writes are blocked and it was found empty. `mark` is the token from
+   * `MarkBucketDeleting`. If the bucket can be undeleted, its record is kept. Idempotent. Errors:
+   * INVALID_ARGUMENT if that deletion was cancelled.
    */
   RemoveBucket: z.strictObject({
     name,
     bucketId: hexId,
     mark: count,
-    /** True if the bucket had no recoverable deleted versions once its writes were blocked. */
+    /** True if the bucket does not even hold deleted versions that are kept for undelete. */
     isEmpty: z.literal(true).optional(),
   }),
   /** Brings a deleted bucket back under `name`. Errors: BUCKET_NOT_FOUND, BUCKET_EXISTS. */
@@ -165,8 +165,9 @@ export const ROOT_ARGS = {
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
   /**
-   * Sets how long deleted versions stay recoverable, for a caller without the cluster secret. Only
-   * a reduction is delayed before it applies. Since apply version 28. Errors: BUCKET_NOT_FOUND.
+   * Like `SetRecoveryWindow`, but for less trusted callers: shortening the time that deleted
+   * versions stay recoverable takes effect only after a delay. Needs state machine version 28.
+   * Errors: BUCKET_NOT_FOUND.
    */
   RequestRecoveryWindow: z.strictObject({
     scope: windowScope,
@@ -192,12 +193,15 @@ export const ROOT_ARGS = {
   }),
   SetNodeState: z.strictObject({ nodeId: name, incarnation: name, state: z.enum(['up', 'down']) }),
   SetDiskState: z.strictObject({ diskId: name, state: diskState }),
-  /** Adds placement groups, assigning each `pgId`. Rejects one with over m shards in one zone. */
+  /** Adds placement groups. Rejects one with more shards in a zone than it has parity shards. */
   OpenGroups: z.strictObject({ groups: z.array(group).max(1_000) }),
   SealGroup: z.strictObject({ pgId: count, isSealed: z.boolean() }),
-  /** Seals a placement group, and sets the disk to which one of its shard slots moves. */
+  /** Closes a placement group to writes, and records the replacement for one of its disks. */
   BeginBackfill: slotMove,
-  /** Ends a move to a new disk. The group takes writes again, unless made for a zone outage. */
+  /**
+   * Completes the replacement of one of a placement group's disks. The group takes writes again,
+   * unless it is a temporary group that only served writes during a zone outage.
+   */
   FinishBackfill: slotMove,
   /**
    * Accepts data loss: lets a placement group replace these disks, although too few shards survive
@@ -226,15 +230,15 @@ export const ROOT_ARGS = {
     others: z.array(z.string().max(300)).max(INTENTS_MAX),
   }),
   /**
-   * Records that a check found no referenced data on a disk that is leaving. Errors: NOT_FOUND;
-   * INVALID_ARGUMENT when a slot is still or again on the disk, or when the disk is not leaving.
+   * Records that a disk being taken out of service holds no referenced data. Errors: NOT_FOUND;
+   * INVALID_ARGUMENT if a placement group uses the disk, or if it is not being taken out.
    */
   ConfirmDrained: z.strictObject({ diskId: name }),
-  /** Records that a sealed placement group, created when the cluster had one zone, is empty. */
+  /** Records that all data has left a temporary placement group of a once single-zone cluster. */
   ConfirmEmptied: z.strictObject({ pgId: count }),
   /**
    * Removes a disk, or a node with its disks, from the map. Idempotent. Errors: INVALID_ARGUMENT
-   * with `detail.reason` if it is still present, if a placement group uses it, or if it may hold
+   * with `detail.reason` if it is still online, if a placement group uses it, or if it may hold
    * data, that is, it was not verified empty, declared lost, or given up by an operator.
    */
   RemoveDisk: z.strictObject({ diskId: name }),
@@ -289,9 +293,10 @@ export const ROOT_ARGS = {
   /** Raises the index group count to `split`. Ignored unless that is the current count plus one. */
   RecordSplit: z.strictObject({ split: count }),
   /**
-   * Compare-and-set of a JSON document that is sent to all cluster map watchers. Null means absent.
-   * It is charged to the quota of `account` if given, or else may use space reserved for the
-   * system. Errors: PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`.
+   * Compare-and-set of a JSON document that is sent to all cluster map watchers. A null `document`
+   * deletes it; a null `expected` requires that it is absent. Its size counts against the quota of
+   * `account`. Without `account`, it may use space reserved for the system. Errors:
+   * PRECONDITION_FAILED; INVALID_ARGUMENT with `detail.limit`.
    */
   SetDocument: z.strictObject({
     name: text.refine((value) => value !== ''),
@@ -300,9 +305,9 @@ export const ROOT_ARGS = {
     account: name.optional(),
   }),
   /**
-   * Root key rotation: replaces the ciphertext `from` with `to` in an identity (`KIND/NAME`) or a
-   * document, if it is still there. The rest of the record is not compared, so an account that
-   * keeps changing its records cannot delay the rotation.
+   * Root key rotation: replaces the ciphertext `from` with `to` in the IAM record (`KIND/NAME`) or
+   * JSON document `name`, if it is still there. The rest of the record is not compared, so an
+   * account that keeps changing its records cannot delay the rotation.
    */
   Reseal: z.strictObject({
     secrets: z
@@ -333,12 +338,13 @@ export const ROOT_ARGS = {
   SaveGroupCheck: groupCheck,
   /**
    * A no-op that advances the root log after object writes, which go to other Raft logs. Nodes
-   * detect a rollback by comparing root logs only, so they would otherwise miss lost writes.
+   * compare only root logs to detect that their data was replaced by an older copy. Without this
+   * entry, a copy that lacks only object writes would look current.
    */
   MarkHistory: z.strictObject({}),
-  /** Makes cluster time follow a jump of the leader's wall clock, if that shows about `wallMs`. */
+  /** Accepts a jump of the leader's wall clock as correct, if it now shows about `wallMs`. */
   AcceptClock: z.strictObject({ wallMs: count }),
-  /** Asks the curator to verify every placement group. Returns the leader's time. */
+  /** Asks the curator to verify every placement group. Returns the request's timestamp. */
   RequestVerification: z.strictObject({}),
   /**
    * Asks the curator to scan all versions of a bucket. If a scan is running, returns that one. A
@@ -375,8 +381,9 @@ interface RootResults {
   readonly OpenGroups: { readonly pgIds: readonly number[] };
   readonly SetRegionMode: RegionState;
   /**
-   * The lease and two clock readings, both by default the log entry's time. `trustedMs` has surely
-   * been reached, even if clocks jumped ahead. `elapsedMs` excludes all clock jumps and downtime.
+   * The lease, and the cluster's time for its holder. `trustedMs` is a wall time that has surely
+   * been reached, even if clocks jumped ahead. `elapsedMs` is a monotonic time that excludes jumps
+   * and downtime. If either is absent, it equals the timestamp of the command's log entry.
    */
   readonly AcquireLease: LeaseRecord & { readonly trustedMs?: number; readonly elapsedMs?: number };
   readonly RequestVerification: { readonly requestedMs: number };

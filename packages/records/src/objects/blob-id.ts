@@ -19,13 +19,13 @@ export function newBlobId(indexSlot: number, nowMs: number, random: Random): Blo
   return bytes.toString('hex');
 }
 
-/** Returns the smallest blob id with this index slot (object key hash) and creation time. */
+/** A lower bound for the blob ids with this first byte (`indexSlot`) and creation time. */
 export function blobIdBefore(indexSlot: number, timeMs: number): BlobId {
   const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
   return `${hex(indexSlot, 2)}${hex(timeMs, 12)}`.padEnd(32, '0');
 }
 
-/** A time after that of every blob. */
+/** An upper bound on the 48-bit creation time in a blob id. */
 export const BLOB_TIME_END_MS = 2 ** 48 - 1;
 
 /** Returns a text by which ids sort oldest first. Disks list their shards in this order. */

@@ -22,17 +22,17 @@ export interface VersionEncryption {
 
 /** A section of an object's body that one request encrypted. A body is a sequence of them. */
 export interface EncryptedStream {
-  /** Orders an object's encrypted sections: the multipart part number, or else an index from 0. */
+  /** The part number in a multipart upload; otherwise this stream's index in the object, from 0. */
   readonly number: number;
-  /** Length of the stream's plaintext. */
+  /** Length of this encrypted section before encryption. */
   readonly sizeBytes: number;
-  /** 8 random bytes (hex) that start each AES-GCM nonce, so a re-uploaded part reuses none. */
+  /** 8 random bytes (hex) that start each AES-GCM nonce, so a re-uploaded part gets new nonces. */
   readonly nonce: string;
   /** Set for a compressed stream: the number of bytes of the object that it holds. */
   readonly plainBytes?: number;
 }
 
-/** Most separately encrypted sections in one request's body. Only POST form uploads use two. */
+/** The most {@link EncryptedStream}s that a single upload request may produce. */
 export const REQUEST_STREAMS_MAX = 2;
 
 export const CHUNK_TAG_BYTES = 16;
@@ -42,7 +42,7 @@ export const CHUNK_TAG_BYTES = 16;
  */
 export const CHUNK_PLAIN_BYTES = 256 * 1024 - CHUNK_TAG_BYTES;
 
-/** The number of bytes that these streams take on the disks, before the erasure code. */
+/** The ciphertext size of a body's separately encrypted sections, with authentication tags. */
 export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes'>[]): number {
   return streams.reduce(
     (sum, { sizeBytes }) =>
@@ -51,7 +51,7 @@ export function encryptedSize(streams: readonly Pick<EncryptedStream, 'sizeBytes
   );
 }
 
-/** Returns the `streams` field for the concatenation of `bodies`; `{}` if none is encrypted. */
+/** Concatenates the lists of encrypted sections (`streams`) of `bodies`; `{}` if there are none. */
 export function joinedStreams(
   bodies: readonly { readonly streams?: readonly EncryptedStream[] }[],
 ): { readonly streams?: readonly EncryptedStream[] } {

@@ -23,8 +23,8 @@ export type VersionEventKind =
   | 'copy-arrived-late';
 
 /**
- * One change to a version. `created` and `marker-created` events of a version with the id `null`
- * also replace the earlier version with that id (V-5).
+ * One change to a version. A `created` or `marker-created` event with the version id `null` implies
+ * that any earlier `null` version of the key was overwritten (V-5).
  */
 export interface VersionEvent {
   /** Position in the event log. A bucket has one log per index group, numbered without gaps. */
@@ -41,12 +41,12 @@ export interface VersionEvent {
   readonly isMoved?: true;
 }
 
-/** Name prefix of notification consumers. With one, a bucket's events also log size, ETag, etc. */
+/** A bucket logs event details (size, ETag, etc.) if it has a consumer with this name prefix. */
 export const DETAILED_CONSUMER = 'notify:';
 
 /**
- * Name prefix of the event log consumers that serve ListenBucketNotification. The extra colon
- * avoids clashes with notification targets, whose names cannot contain one.
+ * Name prefix of the event log consumers that serve ListenBucketNotification. It starts with
+ * `notify::`, so it cannot clash with `notify:TARGET`: target names contain no colon.
  */
 export const LISTENER_CONSUMER = `${DETAILED_CONSUMER}:listeners:`;
 
@@ -54,7 +54,7 @@ export function isListenerConsumer(name: string): boolean {
   return name.startsWith(LISTENER_CONSUMER);
 }
 
-/** Name prefix of replication's event consumers; the destination follows. */
+/** Replication reads a bucket's event log under the consumer name `replication:DESTINATION`. */
 export const REPLICATION_CONSUMER = 'replication:';
 /** Name of the lease whose holder, a gateway, sends notifications, inventories and audits. */
 export const REPORTS_LEASE = 'reports';
@@ -104,6 +104,6 @@ export interface EventLogSummary {
 export interface EventLogFilter {
   /** Selects only the event logs that have a consumer whose name starts with this prefix. */
   readonly consumerPrefix?: string | undefined;
-  /** Only logs where, for some pair, `owner` owns the bucket and `consumer` has events pending. */
+  /** Keeps a log if, for any pair, its bucket is `owner`'s and `consumer` has unhandled events. */
   readonly waitingFor?: readonly (readonly [owner: string, consumer: string])[] | undefined;
 }

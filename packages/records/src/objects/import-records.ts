@@ -27,11 +27,11 @@ export interface ImportedOrigin {
   readonly existsSinceMs?: number;
 }
 
-/** A retry record for a key whose import had problems, or that the source's listings may omit. */
+/** Marks a key for another import attempt: it had problems, or the source may fail to list it. */
 export interface KeyReport {
   /** One sentence for each thing that could not be imported. */
   readonly problems: readonly string[];
-  /** A digest of the key's versions at the source when the report was made. */
+  /** A digest of the key's source versions at the last import attempt, to detect changes. */
   readonly stamp: string;
   readonly attempts: number;
   readonly retryMs: number;
@@ -57,7 +57,7 @@ const VERSION_ID = /^(?:null|[\w.-]{31,32}|[0-9a-f]{8}-[0-9a-f-]{27}|[\w.+/=-]{4
 const NUMERIC_VERSION_ID = /^\d{10,20}(?:\.\d{1,9})?$/;
 const NUMERIC_IDS_APPLY_VERSION = 28;
 
-/** True for a version id of this store, or of one that we can import. */
+/** True for a version id in the format of Azimuth, or of an object store that it imports from. */
 export function isVersionId(text: unknown): text is string {
   return typeof text === 'string' && (VERSION_ID.test(text) || isNumericVersionId(text));
 }
@@ -69,7 +69,7 @@ export function isNumericVersionId(versionId: string): boolean {
 
 /**
  * True once all metadata nodes accept imported all-digit version ids. Release 1.0 rejects them, so
- * storing one earlier would make the replicas diverge.
+ * storing one while any node still runs 1.0 would make the replicas diverge.
  */
 export function storesNumericIds(settings: { readonly applyVersion?: number }): boolean {
   return hasApplyVersion(settings, NUMERIC_IDS_APPLY_VERSION);

@@ -2,9 +2,7 @@ import { decodeRecord } from '../codec';
 import type { ListEntry, ListVersionEntry } from '../queries';
 import type { VersionHead } from './object-records';
 
-/**
- * The fields of a version that a list shows, except the key. The stored version begins with them.
- */
+/** The fields that S3 listings show, except the key. They come first in a version's record. */
 export type ListFields = [
   isDeleteMarker: boolean,
   sizeBytes: number,
@@ -16,7 +14,7 @@ export type ListFields = [
   checksumType: ListEntry['checksumType'],
 ];
 
-/** The fields of a stored version that follow its {@link ListFields}. */
+/** The second part of an object version's stored record. {@link ListFields} is the first. */
 export type OtherFields = [
   versionId: string,
   sequence: number,

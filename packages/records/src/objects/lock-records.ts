@@ -5,7 +5,7 @@ export const RETENTION_MODES = ['GOVERNANCE', 'COMPLIANCE'] as const;
 /** Protects a version until a time. Only GOVERNANCE can be bypassed (O-12, O-13). */
 export interface Retention {
   readonly mode: (typeof RETENTION_MODES)[number];
-  /** The retain-until date; 0 if none was set and only `eventHold` protects the version. */
+  /** The retain-until date, in epoch milliseconds; 0 if none was set. */
   readonly untilMs: number;
   readonly eventHold?: EventHold;
 }
@@ -22,7 +22,7 @@ export interface LockPeriod {
 /** Object Lock that protects a version until released, and for a set period after that (O-28). */
 export interface EventHold extends LockPeriod {
   readonly isOn: boolean;
-  /** When this hold was last changed. If regions disagree, the latest change wins. */
+  /** When this `EventHold` last changed. If regions disagree, the latest change wins. */
   readonly changedMs: number;
 }
 
@@ -34,7 +34,7 @@ export interface EventHold extends LockPeriod {
  */
 export type LegalHold = Readonly<Record<string, number>>;
 
-/** Maximum number of regions that one version's {@link LegalHold} tracks. */
+/** Most regions that can place a legal hold on one replicated version. */
 export const HOLD_REGIONS_MAX = 32;
 
 export interface VersionLock {
@@ -56,7 +56,7 @@ export interface Actor {
   readonly name: string;
   /** True if the caller sent `x-amz-bypass-governance-retention` and is permitted to (O-12). */
   readonly bypassesGovernance: boolean;
-  /** Daily limit on the entries that the bucket's owner may add to the Object Lock audit log. */
+  /** The bucket owner's daily quota of Object Lock changes, which bounds audit log growth. */
   readonly allowance?: TrailAllowance;
 }
 
@@ -75,11 +75,11 @@ export interface LockDecision {
   readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
-  /** The lock before the command. Legal holds of all regions are merged: on if any is on. */
+  /** The version's retention and legal hold before the audited action. */
   readonly before: VersionLock;
-  /** The lock that the command asked for. Empty for `delete`. */
+  /** The retention and legal hold that the audited action asked for. Empty for `delete`. */
   readonly after: VersionLock;
-  /** Denied attempts on the version since its last change. Set once only a sample is logged. */
+  /** Denied attempts on the version since its last change. Absent while each is still logged. */
   readonly refusals?: number;
 }
 
@@ -89,7 +89,7 @@ export interface LockTrailRecovery {
   readonly action: 'recover';
   readonly recoveryEpoch: number;
   readonly server: string;
-  /** The restored backup; null for a recovery from a replica. */
+  /** The name of the backup that was restored; null if a surviving Raft replica was used. */
   readonly backup: string | null;
   readonly keptUntilMs: number;
 }

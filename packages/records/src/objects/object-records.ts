@@ -39,7 +39,7 @@ export interface BlobRef {
   readonly blockBytes: number;
   /** True when the blob was written with reduced redundancy, and must be re-striped. */
   readonly isReduced: boolean;
-  /** Set for a compressed blob: the number of bytes of the object that it holds. */
+  /** The size before compression. Absent if the blob is not compressed. */
   readonly plainBytes?: number;
 }
 
@@ -49,7 +49,6 @@ export interface MissingShards {
   readonly shardIndexes: readonly number[];
 }
 
-/** One part of a completed multipart upload: a byte range of the object, not tied to a blob. */
 export interface VersionPart {
   readonly partNumber: number;
   readonly sizeBytes: number;
@@ -59,8 +58,7 @@ export interface VersionPart {
 
 /**
  * The data of a version: all blobs in order, then the inline bytes. A version has both only when
- * the last part of a multipart upload was small. Stored separately from the head, because lists do
- * not need it.
+ * the last part of a multipart upload was small. Stored apart from its metadata (`VersionHead`).
  */
 export interface VersionBody {
   readonly inline: Uint8Array | null;
@@ -96,11 +94,11 @@ export interface VersionHead extends VersionAttributes {
   /** For a version created by a point-in-time restore of its bucket: when that restore began. */
   readonly rewindMs?: number;
   readonly isImported?: true;
-  /** For an imported version dated in the future: from when point-in-time reads see it. */
+  /** Point-in-time reads use this instead of an imported Last-Modified that is in the future. */
   readonly existsSinceMs?: number;
   /**
-   * True for a delete marker that never hid an object, so it need not stay recoverable once
-   * removed. Set only under a size quota, which it would otherwise use up.
+   * True for a delete marker that never hid an object, so it is not kept for undelete once removed.
+   * Set only in buckets with a size quota, against which a kept marker would count.
    */
   readonly hidesNothing?: true;
   /** The ETag that we computed. Set only if clients see an ETag taken over from another store. */
@@ -129,21 +127,20 @@ export interface UploadRecord extends VersionAttributes {
   readonly key: string;
   readonly uploadId: string;
   readonly initiatedMs: number;
-  /**
-   * Canonical id of an account, or ARN of a user or role. Absent when the owner is the initiator.
-   */
+  /** Who began the upload: a canonical account id, or a user or role ARN. Default: `owner`. */
   readonly initiator?: string;
   /** The initiator's unique id, which tells it from a later principal of the same name. */
   readonly initiatorId?: string;
   readonly checksumAlgorithm: ChecksumAlgorithm | null;
   readonly checksumType: ChecksumType | null;
-  /** Set when this multipart upload replicates a single-part object. The result shows no parts. */
+  /** Set if this upload replicates a single-part object, and so must complete as one. */
   readonly whole?: WholeBody;
 }
 
 /**
  * The size and digests of a single-part object that is replicated as a multipart upload. If it is
- * sent encrypted, `streams` describes the whole ciphertext, and each part is a byte range (R-25).
+ * sent as ciphertext, the parts are just byte ranges of it, not encrypted one by one. `streams`
+ * then holds the encryption parameters of the whole object (R-25).
  */
 export type WholeBody = Pick<VersionHead, 'sizeBytes' | 'etag' | 'checksum'> &
   Pick<VersionBody, 'streams'>;
@@ -200,7 +197,7 @@ export interface PartRecord extends Pick<VersionBody, 'streams'> {
 export interface BlobOwner {
   readonly bucketId: string;
   readonly key: string;
-  /** The id under which the version's blob list is stored (its `bodyId`); null for a part. */
+  /** The number in the database key of the version's blob list; null if a part owns the blob. */
   readonly sequence: number | null;
   readonly uploadId: string | null;
   readonly partNumber: number | null;

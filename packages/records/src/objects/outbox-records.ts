@@ -8,7 +8,7 @@ interface OutboxTraits {
    * into that entry, and the entry is dropped when the blob is no longer referenced.
    */
   readonly isOncePerBlob: boolean;
-  /** Text for `azimuth status` after this work queue's blob count, such as "to repair". */
+  /** This queue's label in `azimuth status`, such as "to repair". */
   readonly todo: string;
 }
 
@@ -21,17 +21,11 @@ interface OutboxTraits {
  * sequences of writes to detect divergence.
  */
 export const OUTBOX_KINDS = {
-  /**
-   * Rebuild the shards `shardIndexes`. If this entry were lost, they would stay missing until the
-   * placement group's next consistency check.
-   */
+  /** Rebuild a blob's missing shards. */
   repair: { letter: 'r', isOncePerBlob: true, todo: 'to repair' },
-  /** Rewrite with full redundancy a blob stored during an outage. Nothing else triggers this. */
+  /** Rewrite with full redundancy a blob stored during an outage. No scan recreates this entry. */
   restripe: { letter: 's', isOncePerBlob: true, todo: 'to re-stripe' },
-  /**
-   * Delete the blob after the curator's grace period, if nothing references it. A lost entry leaves
-   * an orphan, which the curator deletes a day later.
-   */
+  /** Delete the blob after a grace period, if nothing references it. */
   garbage: { letter: 'g', isOncePerBlob: false, todo: 'to delete' },
 } as const satisfies Readonly<Record<string, OutboxTraits>>;
 

@@ -20,7 +20,7 @@ export const REPLICA_HEADER = 'x-amz-azimuth-replica';
  * `REPLICA_HEADER`, and so silently drop a replica's version id, version order and Object Lock.
  */
 export const TAKES_REPLICAS_HEADER = 'x-azimuth-takes-replicas';
-/** Carries the key (base64) that masks an encrypted object's MD5, so a replica's ETag matches. */
+/** Carries the key (base64) that encrypts an MD5 into the ETag, so a replica's ETag matches. */
 export const ETAG_KEY_HEADER = 'x-amz-azimuth-etag-key';
 /**
  * SSE-C objects are replicated as ciphertext (R-25). This header carries, as JSON, the object's
@@ -52,7 +52,7 @@ const SENT_FIELDS = [...Object.keys(fieldsExcept(ATTRIBUTE_CHECKS, LOCAL_FIELDS)
 
 export type ReplicaAttributes = VersionAttributes & { readonly replica: ReplicaOrigin };
 
-/** A version being replicated, with the replication status fields that are sent along with it. */
+/** A version's metadata as sent to another region, plus the sender's replication progress. */
 export type SentHead = VersionHead & Pick<ReplicaOrigin, 'completeMs' | 'revokedMs' | 'isRepair'>;
 
 /**

@@ -3,19 +3,19 @@ import type { DocumentKind } from '../cluster/document-kind';
 import { hasOnly, isName, isText } from '../field-checks';
 import type { VersionHead } from './object-records';
 
-/** The document that stores the cluster's default recovery window, in days. */
+/** The kind of metadata record that sets how many days deleted data is restorable by default. */
 export const RECOVERY_WINDOW: DocumentKind<number> = 'recovery-window';
 export const DEFAULT_WINDOW = 'default';
 export const WINDOW_DAYS_MAX = 3_650;
 
-/** A request to shorten how long deleted data is kept. If that is now N days, it waits N days. */
+/** A request to shorten the undelete period. It is delayed by the period's current length. */
 export interface PendingWindow {
-  /** The recovery window's new length. Null gives a bucket the default. */
+  /** How long deleted versions will stay recoverable. Null selects the cluster's default. */
   readonly days: number | null;
   readonly requestedMs: number;
 }
 
-/** Delayed cuts in how long deleted data stays recoverable, by bucket id or `DEFAULT_WINDOW`. */
+/** Pending requests to shorten the undelete period, by bucket id or `DEFAULT_WINDOW`. */
 export const PENDING_WINDOW: DocumentKind<PendingWindow> = 'pending-window';
 
 /** The time interval over which a `ChangeCount` aggregates overwrites and deletes. */
@@ -25,9 +25,9 @@ export const KEYS_PER_COMMAND_MAX = 100;
 
 /** What a write needs to record its change for point-in-time reads and restores of the bucket. */
 export interface Tracking {
-  /** The bucket owner, whose quota is charged for recording overwrites and deletes. */
+  /** The bucket owner, whose quota is charged for the stored history of removed versions. */
   readonly account: string;
-  /** An access key id, or `anonymous`, `lifecycle`, `rewind` or the name of a service. */
+  /** Who writes: an access key id, `anonymous`, or a service such as `lifecycle` or `rewind`. */
   readonly author: string;
   /** True if the bucket keeps overwritten and deleted versions recoverable for some days. */
   readonly hasWindow: boolean;
@@ -62,13 +62,13 @@ export interface ChangeCount {
   readonly firstMs: number;
   readonly lastMs: number;
   readonly overwrites: number;
-  /** Key deletions: delete markers over an object, and deletes without versioning. */
+  /** Deletes without a version id that removed an object or hid it behind a delete marker. */
   readonly deletes: number;
   /** Permanent deletes by version id. */
   readonly versionDeletes: number;
 }
 
-/** What a rewind must do with a key. */
+/** What a point-in-time restore of a bucket must do with one key. */
 export type RewindStep = { readonly key: string } & (
   | {
       /**
@@ -80,15 +80,18 @@ export type RewindStep = { readonly key: string } & (
   | {
       readonly action: 'restore' | 'remove';
       readonly sizeBytes: number;
-      /** The change to make to the key; null if this point-in-time restore already made it. */
+      /** The change to make to the key; null if it has been made already. */
       readonly change: RewindChange | null;
     }
 );
 
 export interface RewindChange {
-  /** The sequence of the current version; 0 when the key has none. */
+  /** The sort key of the object's current version; 0 when it has none. */
   readonly currentSequence: number;
-  /** The version to restore; null to delete. `serial` is the log index of its removal, if any. */
+  /**
+   * The version to make current again; null to delete the key. If that version has been deleted or
+   * overwritten, `serial` is the Raft log index at which that happened.
+   */
   readonly source: {
     readonly versionId: string;
     readonly sequence: number;

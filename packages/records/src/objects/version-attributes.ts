@@ -25,17 +25,14 @@ import type { VersionLock } from './lock-records';
  */
 export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly storageClass: string;
-  /** The canonical id of the version's owner. */
   readonly owner: string;
   /** Stored system headers by lower-case name: content-type, cache-control, … */
   readonly headers: Readonly<Record<string, string>>;
   /** User metadata by lower-case name, without the `x-amz-meta-` prefix. */
   readonly userMetadata: Readonly<Record<string, string>>;
-  /** Object tags in the given order. */
+  /** Object tags, in the order in which the client sent them. */
   readonly tags: Readonly<Record<string, string>>;
-  /**
-   * Access control list as JSON text that the gateway created. Null grants everything to the owner.
-   */
+  /** The ACL as JSON. Null means that only the owner has a grant: full control. */
   readonly acl: string | null;
   /** How the body is encrypted; absent when it is stored in plaintext. */
   readonly encryption?: VersionEncryption;
@@ -47,7 +44,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
   readonly isByLifecycle?: true;
-  /** Set while a version is being imported. Once committed, it has `isImported` instead. */
+  /** The version's id and times in the store it is imported from. Only set before the commit. */
   readonly imported?: ImportedOrigin;
   /** The ETag that another store gave to the bytes. The version shows it instead of ours. */
   readonly foreignEtag?: string;
@@ -72,18 +69,18 @@ export interface ReplicaOrigin {
   /** All of the bucket's changes that the source acknowledged before this time are replicated. */
   readonly completeMs?: number;
   /**
-   * When the source region last found that replicas were lost. Its earlier reports of complete
-   * replication no longer hold. Stored with the bucket, not with the version.
+   * When the source region last found replicas missing here. This voids every `completeMs` (the
+   * time up to which all is replicated) that it sent before. Stored per bucket, not per version.
    */
   readonly revokedMs?: number;
   /**
-   * The operator allows replicas with timestamps up to this time, even if it is in the future. Only
+   * An operator's override: accept a replicated version dated in the future, up to this time. Only
    * the receiving gateway sets it. It is not stored with the version.
    */
   readonly horizonMs?: number;
   /**
-   * Allows a numeric version id. Log entries from release 1.0 lack this flag, so on replay they
-   * still reject such ids. Only the receiving gateway sets it. It is not stored with the version.
+   * Allows a numeric version id. It is a flag so that Raft entries from release 1.0, which rejected
+   * such ids, replay with the same result. Set by the destination region's gateway, and not stored.
    */
   readonly hasNumericId?: true;
   /** True when replication restores a version that the destination had deleted. Not stored. */
@@ -142,7 +139,7 @@ export const ATTRIBUTE_CHECKS: {
   isByLifecycle: (value) => value === undefined,
 };
 
-/** The end of the year 9999 in every time zone. No request can name a later date. */
+/** The latest accepted time: the end of the year 9999, plus a day for time zone offsets. */
 export const TIME_MS_MAX = Date.UTC(10_000, 0, 2);
 
 function isTime(value: unknown): boolean {

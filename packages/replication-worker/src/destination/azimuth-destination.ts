@@ -24,7 +24,6 @@ import type { DestinationAddress, RemoteResponse } from './remote-bucket';
 const DEFAULT_SIZES = {
   /** Versions from this size on use a multipart upload, so that an interrupted copy can resume. */
   inPartsBytesMin: 64 * 1024 ** 2,
-  /** Part size. A resumed upload resends any parts that were uploaded with another size. */
   partBytes: 16 * 1024 ** 2,
 };
 /** The object key of probe requests. Nothing is ever stored under it. */
@@ -41,7 +40,7 @@ export class AzimuthDestination implements Destination {
   readonly #clock: Clock;
   readonly #region: string;
   readonly #sizes: typeof DEFAULT_SIZES;
-  /** True once a locked version was sent. `check` then also requires Object Lock. */
+  /** True once a locked version was sent. Health checks then require Object Lock support. */
   #needsLock = false;
 
   constructor(address: DestinationAddress, context: NetworkContext, sizes = DEFAULT_SIZES) {
@@ -62,7 +61,7 @@ export class AzimuthDestination implements Destination {
     } catch (error) {
       const isDenied = error instanceof DestinationError && error.reason.endsWith('NotPermitted');
       if (!isDenied || content.ciphertext === undefined) throw error;
-      // The destination may deny only SSE-C writes. If it otherwise works, fail just this version.
+      // An SSE-C write was denied. If the destination otherwise works, fail just this version.
       await this.check(signal);
       throw new DestinationError('version', error.reason, error);
     }
@@ -98,7 +97,7 @@ export class AzimuthDestination implements Destination {
     const streams = head.partsCount === 0 ? content.ciphertext?.streams : undefined;
     const sent = streams === undefined ? version : inSlices(version, streams);
     await copyInParts(this.#bucket, sent, signal);
-    // A resumed upload has the tags of its first attempt, so send the current ones.
+    // If the tags were ever changed, resend them: a resumed upload has those of its first try.
     if (head.changed !== undefined) await this.putAttributes(head, signal);
   }
 
@@ -130,7 +129,8 @@ export class AzimuthDestination implements Destination {
   async acceptsTime(timeMs: number, signal: AbortSignal): Promise<boolean> {
     const response = await this.#probe({ changed: { timeMs, region: this.#region } }, signal);
     if (response.code === 'InvalidArgument') return false;
-    // Tolerate AccessDenied: a policy may deny this test PUT's dummy key but allow real keys.
+    // BadDigest is the expected response, as this test PUT has a wrong digest on purpose. Tolerate
+    // AccessDenied too: a policy may deny the test's dummy key but allow real keys.
     if (response.code !== 'BadDigest' && response.code !== 'AccessDenied')
       requireDone('PutObject', response);
     return true;
@@ -180,7 +180,7 @@ export class AzimuthDestination implements Destination {
   }
 }
 
-/** Prepares a single-part SSE-C version for multipart upload as plain slices of ciphertext. */
+/** Prepares a single-part SSE-C version so that its ciphertext can be sent in several parts. */
 function inSlices(version: SentVersion, streams: readonly EncryptedStream[]): SentVersion {
   const { head, headers } = version;
   return {

@@ -11,15 +11,15 @@ export interface CopiedPart {
   readonly partNumber: number;
   readonly from: number;
   readonly to: number;
-  /** The source's digests of these bytes; null when its parts have other boundaries. */
+  /** The digests of the source object's matching part; null if it has no part with this range. */
   readonly digests: Digests | null;
-  /** Set when the bytes are the ciphertext of a part of the source. */
+  /** The source part's encryption parameters. Set only if the part is copied as ciphertext. */
   readonly stream?: EncryptedStream | undefined;
 }
 
 export type StoredPart = Pick<VersionPart, 'partNumber' | 'sizeBytes' | 'etag'>;
 
-/** Plans a copy's parts: the source's own if any, to keep the ETag, else parts of `partBytes`. */
+/** Splits a version for upload every `partBytes`. A multipart one keeps its parts and ETag. */
 export function planParts(
   { sizeBytes, checksum }: Pick<VersionHead, 'sizeBytes' | 'checksum'>,
   { parts, ciphertext }: Pick<VersionContent, 'parts' | 'ciphertext'>,
@@ -39,7 +39,7 @@ export function planParts(
     const from = to;
     const stream = ciphertext?.streams[index];
     to += stream === undefined ? part.sizeBytes : encryptedSize([stream]);
-    // A part's checksum is usable only if the version's checksum names the algorithm.
+    // A part stores only its checksum's value. The algorithm comes from the object's `checksum`.
     const known = checksum === null || value === null ? null : { ...checksum, value };
     return { partNumber, from, to, digests: { etag, checksum: known }, stream };
   });

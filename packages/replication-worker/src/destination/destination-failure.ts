@@ -64,7 +64,7 @@ export function failureOfResponse(
   return new DestinationError('version', 'SrcObjectNotEligible', cause);
 }
 
-/** Wraps a local read error or a missing response as a temporary failure. */
+/** Marks as retryable a failure to read the local data or to reach the destination. */
 export function failureOfTransfer(error: StoreError): DestinationError {
   return new DestinationError('temporary', error.code, error);
 }

@@ -10,13 +10,13 @@ export interface Destination {
   /** Updates the tags and ACL of an existing copy. Returns false when there is no copy. */
   putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean>;
   /**
-   * Given versions of one key, returns the first whose copy is current at the destination. Defined
-   * only for destinations that order versions by arrival, where every PUT adds a version.
+   * Finds which of `heads`, our versions of one key, the destination has as its current version.
+   * Defined only for destinations where the last PUT becomes current, even if its version is older.
    */
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
   /** Throws unless the destination bucket accepts copies now. */
   check(signal: AbortSignal): Promise<void>;
-  /** False if the bucket rejects versions dated this far in the future. Azimuth regions only. */
+  /** False if the destination rejects `timeMs` as too far ahead. Absent for third-party stores. */
   acceptsTime?(timeMs: number, signal: AbortSignal): Promise<boolean>;
   close(): void;
 }
@@ -28,7 +28,7 @@ export interface TopCopy {
   readonly copyId: string | null;
 }
 
-/** The bytes of a version in this region. */
+/** The data of the local object version that is being replicated. */
 export interface VersionContent {
   /** The parts of a multipart version; null for a single-part one. */
   readonly parts: readonly VersionPart[] | null;

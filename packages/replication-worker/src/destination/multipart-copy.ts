@@ -118,7 +118,7 @@ async function contentOf(
   return hasPartChecksums(head) ? { body } : withCrc(body);
 }
 
-/** True if part checksums can yield the version's checksum: it is multipart, or has a CRC. */
+/** True if the version's checksum can be computed from those of parts, as a CRC always can. */
 function hasPartChecksums({ checksum, partsCount }: VersionHead): boolean {
   return partsCount > 0 || (checksum?.algorithm.startsWith('CRC') ?? false);
 }

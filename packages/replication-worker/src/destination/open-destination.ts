@@ -5,7 +5,7 @@ import type { Destination } from './destination';
 import type { DestinationAddress } from './remote-bucket';
 import { S3Destination } from './s3-destination';
 
-/** Opens the destination that a target describes. It connects with the first call. */
+/** Creates a client for a replication destination. It connects on first use. */
 export function openDestination(address: DestinationAddress, context: NetworkContext): Destination {
   return address.target.kind === 'azimuth'
     ? new AzimuthDestination(address, context)

@@ -53,7 +53,7 @@ export class RemoteBucket {
     this.#session = new S3Session({ url, region, accessKey, secretKey }, context, limits);
   }
 
-  /** Returns any response. Throws if none arrives, or an `azimuth` target is another product. */
+  /** Returns even error responses. Throws if a store configured as Azimuth is another product. */
   async tryRequest(call: RemoteCall, signal: AbortSignal): Promise<RemoteResponse> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // Probe with a read first, so that nothing is written to a store that is not Azimuth.
@@ -62,14 +62,14 @@ export class RemoteBucket {
     this.#isAzimuth = TAKES_REPLICAS_HEADER in response.headers;
     if (this.#isAzimuth) return response;
     if (response.code === null) throw notAzimuth();
-    // A proxy sent this error. If the destination behind it is down, throw that error instead.
+    // An error without Azimuth's header is from a proxy. Throw if Azimuth is not up behind it.
     await this.#requireAzimuth(signal);
     return response;
   }
 
   async #requireAzimuth(signal: AbortSignal): Promise<void> {
     const probe = await this.#send(VERSIONING, signal);
-    // Throw these first: a proxy's error during an outage must not be taken for "not Azimuth".
+    // A proxy's 5xx or 429 lacks our header too, but means an outage, not another S3 product.
     if (probe.status >= 500 || probe.status === 429) requireDone('GetBucketVersioning', probe);
     if (!(TAKES_REPLICAS_HEADER in probe.headers)) throw notAzimuth();
   }

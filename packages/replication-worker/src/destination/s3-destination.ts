@@ -41,7 +41,7 @@ const PAGE_VERSIONS = 1_000;
 /** Maximum destination versions inspected to find one written by a PUT whose response was lost. */
 const UNKNOWN_COPIES_MAX = 8;
 
-/** A version in the other store, and the signal for requests about it. */
+/** A replicated version in the destination bucket. `signal` cancels requests for it. */
 interface Copy {
   readonly key: string;
   readonly versionId: string;
@@ -70,7 +70,7 @@ export class S3Destination implements Destination {
     content: VersionContent,
     signal: AbortSignal,
   ): Promise<string> {
-    // The S3 API accepts an SSE-C version only with the customer's key (R-25).
+    // Reject SSE-C: a plain S3 destination needs the customer's key, which we do not have (R-25).
     if (content.ciphertext !== undefined)
       throw new DestinationError('version', 'DstCannotTakeSseC');
     const { key, sizeBytes, partsCount } = head;
@@ -98,15 +98,16 @@ export class S3Destination implements Destination {
   }
 
   async putMarker({ key }: VersionHead, signal: AbortSignal): Promise<void> {
-    // If the destination is unversioned, the DELETE would destroy an object.
+    // Check that the destination is versioned, or the DELETE would destroy an object.
     await this.check(signal);
     await this.#requireOwnName(key, signal);
     await this.#bucket.request('DeleteObject', { method: 'DELETE', key }, signal);
   }
 
   /**
-   * Applies a version's tags and Object Lock to all its copies at the destination. Returns true if
-   * we have the version id of one of them on record: verification cannot find the others.
+   * Applies a version's tags and Object Lock to all its copies at the destination, including those
+   * whose PUT response was lost. Returns true only if a copy exists whose version id we recorded,
+   * because replication is later verified by those ids.
    */
   async putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean> {
     const { key, retention } = head;
@@ -135,7 +136,6 @@ export class S3Destination implements Destination {
     return known.some((versionId) => versionIds.has(versionId));
   }
 
-  /** Finds which of a key's versions is current at the destination. Delete markers all match. */
   async findOnTop(
     heads: readonly VersionHead[],
     signal: AbortSignal,
@@ -167,8 +167,8 @@ export class S3Destination implements Destination {
     const refusal = (): Error => new DestinationError('version', 'DstCannotTakeKey');
     if (key.endsWith(FOLDER_SUFFIX)) throw refusal();
     if (!UNCLEAN_PATH.test(key)) return;
-    // Replace characters that XML escapes, so that the echoed key can be compared as is. Append `_`
-    // to a key of only slashes, which could address the bucket itself.
+    // Replace characters that XML escapes, so that the key in the response can be compared as is.
+    // Append `_` to a key of only slashes, which could address the bucket itself.
     const probed = key.replace(/[\p{Cc}\ufffe\uffff&<>"']/gu, '_').replace(/^\/*$/, '$&_');
     const call = { method: 'POST', key: probed, query: 'uploads=', headers } as const;
     const { body } = await this.#bucket
@@ -192,7 +192,7 @@ export class S3Destination implements Destination {
    */
   async #putRetention(copy: Copy, retention: Retention): Promise<void> {
     const nowMs = this.#clock.wallMs();
-    // S3 refuses a retention that has ended.
+    // S3 rejects a retention date in the past, so only release the copy's event hold, if any.
     if (retainUntilMs(retention, nowMs) <= nowMs) return this.#releaseLate(copy, retention);
     let response = await this.#putDocument(copy, 'retention', retentionOf(retention, nowMs));
     if (retention.eventHold !== undefined && UNKNOWN_ELEMENT.includes(response.code)) {
@@ -207,7 +207,8 @@ export class S3Destination implements Destination {
       if (isUnreleased !== true && coversRetention(present, retention)) return;
       const merged =
         mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
-      // S3 needs this to change the retention mode. Safe: `merged` is never weaker than `present`.
+      // S3 changes a retention's mode only with this header. It cannot weaken the copy's lock: the
+      //    retention that we send (`merged`) is at least as strict as its current one.
       const bypass = { 'x-amz-bypass-governance-retention': 'true' };
       if (present !== undefined) {
         response = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
@@ -254,7 +255,7 @@ export class S3Destination implements Destination {
     return this.#bucket.tryRequest({ method: 'PUT', key, query, headers, body }, signal);
   }
 
-  /** Returns a new copy's version id. MinIO gives `null` for `key/`, even with versioning. */
+  /** Returns a copy's version id. MinIO gives `null` for keys ending in `/`, even if versioned. */
   async #idIn({ headers }: RemoteResponse, signal: AbortSignal): Promise<string> {
     const versionId = headers['x-amz-version-id'] ?? 'null';
     if (versionId === 'null') await this.check(signal);
@@ -319,7 +320,7 @@ export class S3Destination implements Destination {
     const headers = await this.#headersOf({ key, versionId, signal });
     const head = alike.find((each) => sourceOf(each) === headers?.[SOURCE_HEADER]);
     // Compare ETags too, as a client could write other bytes with the same metadata. Skip that for
-    // SSE-KMS, where equal bytes have different ETags in each store (E-5).
+    // SSE-KMS (`hasOwnEtag`), where each store gives the same bytes a different ETag (E-5).
     const hasOwnEtag =
       usesKms(head?.encryption?.mode) ||
       String(headers?.['x-amz-server-side-encryption']).startsWith('aws:kms');
@@ -355,7 +356,10 @@ function attributeHeaders(head: VersionHead): Readonly<Record<string, string>> {
   };
 }
 
-/** True if user metadata has room for `SOURCE_HEADER`. Counts `x-amz-meta-`, as some stores do. */
+/**
+ * True if adding the source's version id (`SOURCE_HEADER`) keeps a copy's user metadata within the
+ * size limit. Some stores count each name's `x-amz-meta-` prefix, so we do too.
+ */
 function fitsSourceHeader(head: VersionHead): boolean {
   const texts = Object.entries(head.userMetadata).map(
     ([name, value]) => `x-amz-meta-${name}${value}`,
@@ -363,7 +367,7 @@ function fitsSourceHeader(head: VersionHead): boolean {
   return [...texts, SOURCE_HEADER, sourceOf(head)].join('').length <= METADATA_BYTES_MAX;
 }
 
-/** Error codes with which a store may reject an EventHold element that it does not support. */
+/** Error codes with which an S3 store may reject an XML element that it does not support. */
 const UNKNOWN_ELEMENT: readonly unknown[] = ['MalformedXML', 'NotImplemented'];
 
 function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, string>> {
@@ -391,7 +395,10 @@ function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   return lock.legalHold === undefined ? undefined : 'OFF';
 }
 
-/** True if the legal hold that `holdOf` put on a copy in place of an event hold must be lifted. */
+/**
+ * True if a version's event hold (retention that lasts until released) has ended, and it has no
+ * legal hold. Its replica got a legal hold as a substitute, which must now be lifted.
+ */
 function endsStandIn(lock: VersionLock): boolean {
   return lock.retention?.eventHold?.isOn === false && !isHeld(lock);
 }
@@ -400,7 +407,10 @@ function legalHoldOf(status: 'ON' | 'OFF'): string {
   return `<LegalHold><Status>${status}</Status></LegalHold>`;
 }
 
-/** Builds a PutObjectRetention body. It always has a date, as some stores lack `<EventHold>`. */
+/**
+ * Builds a PutObjectRetention body. An event hold (retention that extends until it is released) is
+ * also sent as a fixed retain-until date, for stores that do not support `<EventHold>`.
+ */
 function retentionOf(retention: Retention, nowMs: number): string {
   const { mode, eventHold: hold } = retention;
   const date = new Date(retainUntilMs(retention, nowMs)).toISOString();

@@ -12,8 +12,7 @@ const SHARED_CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
   'grpc.max_receive_message_length': MESSAGE_BYTES_MAX,
   'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
-  // With retries enabled, grpc-js copies all sent data for retries that never happen on our
-  // streams. Higher layers decide about retries, by command id.
+  // We retry above gRPC. Its own retries would only make grpc-js copy all sent data.
   'grpc.enable_retries': 0,
   'grpc.enable_channelz': 0,
   'grpc.service_config_disable_resolution': 1,

@@ -56,7 +56,7 @@ export async function listen(
   for (const [path, handler] of handlersByPath) {
     server.register(path, accept.bind(null, handler), unchanged, unchanged, 'bidi');
   }
-  // With its own listener, grpc-js would accept any number of connections that never authenticate.
+  // Accept sockets ourselves and pass them to grpc-js, which cannot limit unauthenticated ones.
   const injector = server.createConnectionInjector(new MutualTlsServerCredentials(options.tls));
   const listener = createServer((socket) => {
     preAuth.add(socket);

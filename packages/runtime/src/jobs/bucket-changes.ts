@@ -3,14 +3,14 @@ import type { BucketRecord } from '@azimuth/records';
 
 export type BucketView = Pick<ClusterView, 'map' | 'buckets' | 'knownBucket' | 'changedBuckets'>;
 
-/** Follows the changes to the buckets of a view. The first call sees all buckets as changed. */
+/** Tracks which bucket records change between calls of `take`. The first call returns all. */
 export class BucketChanges {
   #version: number | null = null;
 
   /**
    * Returns the buckets changed since the last call, by name; null for a deleted one.
    *
-   * @param known the caller's cached names, to detect deletions if the view has no change history
+   * @param known the bucket names that the caller has, to find deletions if `view` cannot list them
    */
   take(view: BucketView, known: Iterable<string>): ReadonlyMap<string, BucketRecord | null> {
     const names = this.#version === null ? null : view.changedBuckets(this.#version);

@@ -36,7 +36,7 @@ export interface ScanJob<Purpose extends ScanPurpose, Context> {
   mayContinue?(context: Context, scan: BucketScan<Purpose>): Promise<boolean>;
 }
 
-/** Returns one work item per running bucket scan that `jobs` handles. Each runs one time slice. */
+/** For each running bucket scan that `jobs` handles, returns a task to advance it for a while. */
 export function runningScans<Context extends ScanContext>(
   context: Context,
   jobs: { readonly [Purpose in ScanPurpose]?: ScanJob<Purpose, Context> },
@@ -64,7 +64,7 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
       const scan = await findScan(metadata, { bucketId, purpose }, { signal });
       if (scan?.finishedMs !== null) return;
       await resume(scan, signal).catch((error: unknown) => {
-        // The bucket was deleted, and the scan with it.
+        // Ignore NOT_FOUND: it means that the bucket was deleted, and the scan with it.
         if (!hasCode(error, 'NOT_FOUND')) throw error;
       });
     },

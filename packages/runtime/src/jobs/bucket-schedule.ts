@@ -20,11 +20,11 @@ export class BucketSchedule {
   readonly #onDeleted: (name: string) => void;
   readonly #changes = new BucketChanges();
   readonly #entries = new Map<string, Entry>();
-  /** The buckets, grouped by due time. Most share one: midnight, or never. */
+  /** The buckets, grouped by due time, since many are due at the same time. */
   readonly #queues = new Map<Entry['untilMs'], Set<Entry>>();
   #lastMs = 0;
 
-  /** @param stampOf returns the bucket state that the job depends on, compared with `===` */
+  /** @param stampOf returns a value whose change (by `===`) makes the job revisit the bucket */
   constructor(
     stampOf: (bucket: BucketRecord) => unknown,
     onDeleted: (name: string) => void = () => undefined,
@@ -47,7 +47,7 @@ export class BucketSchedule {
     return [...(this.#queues.get(null) ?? [])].map(({ bucket }) => bucket);
   }
 
-  /** Skips a bucket until `untilMs`. Does nothing if the given record is out of date. */
+  /** Skips a bucket until `untilMs`, unless a change since `bucket` was read needs a new visit. */
   postpone(bucket: BucketRecord, untilMs: number): void {
     const entry = this.#entries.get(bucket.name);
     if (entry !== undefined && this.#stampOf(entry.bucket) === this.#stampOf(bucket))

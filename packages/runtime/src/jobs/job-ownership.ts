@@ -13,8 +13,8 @@ import { Membership } from './membership';
 /** How long a job works without a break before it asks other processes to share the work. */
 const BUSY_MS = 20_000;
 /**
- * A busy process can ask others to share its work. The request lasts this long, to keep renewals
- * rare: each one is broadcast to every process that watches the root Raft group.
+ * Lifetime of a busy process's request that others share its jobs. It is long because renewing the
+ * request is costly: the change is sent to every process that watches the root Raft group.
  */
 const HELP_TTL_MS = 5 * 60_000;
 
@@ -26,12 +26,12 @@ export interface WorkShare {
   owns(partitionId: string): boolean;
 }
 
-/** A period during which this process runs its share of background jobs, as leader or member. */
+/** An uninterrupted period during which this process owns a share of the background jobs. */
 export interface OwnershipTerm {
   /** Aborts when this process stops owning the work. */
   readonly signal: AbortSignal;
   readonly share: WorkShare;
-  /** The root Raft group's clocks as of the last lease renewal; see {@link Lease}. */
+  /** Readings of cluster time at the last lease renewal. {@link Lease} defines each of them. */
   readonly clocks: Readonly<Record<'leaderNowMs' | 'trustedNowMs' | 'elapsedMs', () => number>>;
 }
 
@@ -40,11 +40,11 @@ interface OwnershipOptions {
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The name of the leader's lease, and the prefix of the other processes' lease names. */
+  /** Name of the lease that elects these jobs' leader. Members' lease names start with it. */
   readonly name: string;
   /** This process's candidacy for leader. Absent when the work has no leader. */
   readonly leader?: Candidate;
-  /** Lets this process take a share of the jobs. If they have a leader, only at its request. */
+  /** This process's offer to share the work. If a leader is elected, it must ask for help first. */
   readonly member?: Candidate;
 }
 
@@ -58,7 +58,7 @@ interface Candidate {
 interface OwnershipHost extends JobHost {
   /** False while there is no work. The lease is then left to expire. */
   readonly isNeeded?: () => boolean;
-  /** Called when this process may own other partitions than before. */
+  /** Called when this process's share of the jobs' work may have changed. */
   readonly onRebalance?: () => void;
 }
 
@@ -69,16 +69,17 @@ type Work = (term: OwnershipTerm) => Promise<void>;
  * that each own some partitions of the work, or both. Ownership can briefly overlap, so jobs must
  * be idempotent. See docs/decisions/0054-job-ownership.md.
  *
- * C1 While there is a leader, each partition has an owner. A non-member leader owns them all.
- * C2 With `leader` configured, members hold leases only while a busy process requests help.
- * C3 The work of a lease term begins only after the previous term's work has ended.
+ * C1 While there is a leader, each partition has an owner: unless the leader shares the work as one
+ *    of the members, it owns all partitions.
+ * C2 With the `leader` option, processes are members only while a busy process asks for help.
+ * C3 A process starts work under a new lease only after its work under the old one has ended.
  */
 export class JobOwnership {
   readonly #options: OwnershipOptions;
   readonly #leaderLease: Lease | undefined;
   readonly #memberLease: Lease | undefined;
   readonly #membership: Membership;
-  /** By lease name, the wall time until which other processes are asked to share the work. */
+  /** By lease name, the wall time until which a busy process wants others to share its jobs. */
   readonly #helpRequests: Documents<number>;
   #isJoined = false;
   #term: { readonly lease: Lease; readonly abort: AbortController } | null = null;
@@ -86,8 +87,9 @@ export class JobOwnership {
 
   constructor(options: OwnershipOptions) {
     const { name, leader, member } = options;
-    // Work is divided among the holders of member leases. The leader keeps its own even when
-    // unhealthy: without one it would take on all the work, duplicating that of the others (C1).
+    // Jobs are divided among the processes that hold a member lease, which requires `isFit`. The
+    // leader always counts as fit: a leader without that lease assumes that it is alone and runs
+    // all jobs, duplicating the work of the others (C1).
     const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
     this.#options = options;
     this.#leaderLease = leader && new Lease({ ...options, ...leader });
@@ -102,7 +104,7 @@ export class JobOwnership {
     return this.#isMember ? Math.max(1, this.#membership.members.length) : 1;
   }
 
-  /** The metadata leader's clock at the last lease renewal. Usable after the lease has ended. */
+  /** The metadata leader's time at our last lease renewal, even if that lease has since ended. */
   get leaderNowMs(): number {
     return (this.#isLeader ? this.#leaderLease : this.#memberLease)?.leaderNowMs ?? 0;
   }
@@ -151,12 +153,12 @@ export class JobOwnership {
     return { ...job, run };
   }
 
-  /** Asks other processes to share the work. Never rejects: without them it only takes longer. */
+  /** Asks other processes to take on some of our jobs. Best effort: never rejects. */
   async requestHelp(): Promise<void> {
     const { clock, logger, name } = this.#options;
     const isRecent = (untilMs?: number): boolean => this.#helpLeftMs(untilMs) > HELP_TTL_MS / 2;
     if (isRecent()) return;
-    // Check again inside the update, because another process may have just made the same request.
+    // Recheck inside the update, because another process may have just asked for help too.
     await this.#helpRequests
       .update(name, (last) =>
         isRecent(last ?? 0) ? last : Math.floor(clock.wallMs()) + HELP_TTL_MS,
@@ -236,7 +238,7 @@ export class JobOwnership {
     return this.#isMember && isFit ? this.#memberLease : undefined;
   }
 
-  /** Stops or restarts `work` when the lease under which this process works has changed. */
+  /** Stops `work` if this process lost its lease, and starts it anew if it has another one. */
   #updateTerm(work: Work): void {
     const lease = this.#activeLease();
     if (lease === this.#term?.lease) return;
@@ -266,7 +268,10 @@ export class JobOwnership {
     this.#options.logger.info({ lease: lease.name, isHeld: false }, 'the lease changed');
   }
 
-  /** How much longer other processes are asked to help with this job; 0 if over twice the TTL. */
+  /**
+   * Time left on the request that other processes help with this job. An expiry over twice the TTL
+   * away must come from a wrong clock, and yields 0.
+   */
   #helpLeftMs(untilMs = this.#helpRequests.all().get(this.#options.name) ?? 0): number {
     const leftMs = untilMs - this.#options.clock.wallMs();
     return leftMs <= 2 * HELP_TTL_MS ? leftMs : 0;

@@ -15,7 +15,7 @@ import type { JobMetrics } from './job-metrics';
 import { isPaused } from './paused-jobs';
 
 const RETRY_MS = 5_000;
-/** Allowance for timers that fire early, when checking if a job already ran in this interval. */
+/** Tolerance for early timers, when an idle cluster limits each job to one run per interval. */
 const QUIESCED_SLACK_MS = 10;
 const REST_MS_MAX = 500;
 const CHANGE_WAIT_MS = 60_000;
@@ -99,11 +99,11 @@ class JobLoop {
   readonly #host: JobHost;
   readonly #slots: FairSemaphore;
   readonly #partitions = new Map<string, PartitionRun>();
-  /** The abort controller of all runs, so it also cancels work that an earlier run left behind. */
+  /** Shared by all runs of the job, so it also cancels async work that outlives its run. */
   #abort = new AbortController();
   #running: Promise<void> | null = null;
   #isWoken = false;
-  /** Monotonic time of the last success, for skipping runs while idle. Null forces the next run. */
+  /** Monotonic time of the last successful run. If recent, an idle cluster skips the next run. */
   #doneMs: number | null = null;
   #isClosed = false;
   #cancelTimer: () => void = () => undefined;

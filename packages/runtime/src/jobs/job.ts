@@ -17,7 +17,6 @@ interface SimpleJob extends Schedule {
 
 /** A piece of a job that runs by itself, such as the inventory of one bucket. */
 export interface Partition {
-  /** Identifies the partition within its job. */
   readonly id: string;
   /** The account that the work is for. The job schedules its accounts round-robin. */
   readonly account: string;

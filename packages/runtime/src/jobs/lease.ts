@@ -34,7 +34,7 @@ export class Lease {
   #leaderNowMs = 0;
   #trustedNowMs = 0;
   #elapsedMs = 0;
-  /** The current lease of another holder, and the time when we first saw it. */
+  /** While another process holds the lease: its expiry, and when we last saw it renewed. */
   #others: { readonly expiresMs: number; readonly sinceMs: number } | null = null;
 
   constructor(options: LeaseOptions) {
@@ -55,12 +55,12 @@ export class Lease {
     return this.#leaderNowMs;
   }
 
-  /** A lower bound on the time at the last renewal. It ignores unconfirmed forward clock jumps. */
+  /** A lower bound on the time at the last renewal, even if the clock has just jumped forward. */
   get trustedNowMs(): number {
     return this.#trustedNowMs;
   }
 
-  /** The cluster's running time at the last lease renewal, without clock jumps and downtime. */
+  /** The last renewal's time on a clock that never jumps, and stops while the cluster is down. */
   get elapsedMs(): number {
     return this.#elapsedMs;
   }
@@ -93,10 +93,7 @@ export class Lease {
     }
   }
 
-  /**
-   * Checks with a read whether another process still renews the lease. An `AcquireLease` command
-   * would cause work on every metadata node, even if it changes nothing.
-   */
+  /** Checks whether another process still renews the lease, without a costly Raft write. */
   async #isKeptByAnother(options: CallOptions): Promise<boolean> {
     if (this.#others === null) return false;
     const lease = await this.#metadata.queryRoot('GetLease', { name: this.name }, options);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { RENEW_INTERVAL_MS } from './lease';
 
-/** A process that has not renewed its lease for this long loses its share of a job. */
+/** After this long without a lease renewal, a process's work is reassigned to the others. */
 const RENEWAL_GAP_MS_MAX = 2.25 * RENEW_INTERVAL_MS;
 
 /** Size limit of the cache that tells which partitions of a job this process owns. */
@@ -30,7 +30,6 @@ export class Membership {
     this.#self = self;
   }
 
-  /** The node ids of the live members, sorted. */
   get members(): readonly string[] {
     return this.#members;
   }
@@ -43,7 +42,7 @@ export class Membership {
     return isOurs;
   }
 
-  /** Records the members' leases. A changed expiry time counts as a heartbeat of the holder. */
+  /** Records the leases of the processes that share the jobs. A renewal counts as a heartbeat. */
   observe(leases: readonly { holder: string; expiresMs: number }[], nowMs: number): void {
     const seen = leases.map(({ holder, expiresMs }): [string, Sighting] => {
       const before = this.#sightings.get(holder);

@@ -43,7 +43,7 @@ export interface BucketConfigurations {
   readonly replication: ReplicationConfiguration;
   /** Replication targets by destination bucket. Set by `azimuth replication target`, not by S3. */
   readonly 'replication-targets': Readonly<Record<string, ReplicationTarget>>;
-  /** Incoming replicated versions may have timestamps in the future, up to this UTC day. */
+  /** The last UTC day up to which the bucket accepts future-dated replicated versions. */
   readonly 'replica-horizon': string;
   /** Whether an outage reduces redundancy or fails writes (`azimuth bucket outage-policy`). */
   readonly 'outage-policy': OutagePolicy;
@@ -67,7 +67,7 @@ export function bucketConfiguration<Name extends BucketConfigurationName>(
   return storedConfiguration(bucket, name) as BucketConfigurations[Name] | null;
 }
 
-/** True while versions of the bucket may be only in the store that it is imported from. */
+/** True while the bucket is being imported from another store, and so may still lack versions. */
 export function isImporting({ configurations }: BucketRecord): boolean {
   return 'import' in configurations;
 }

@@ -36,7 +36,7 @@ export function encryptionOf(bucket: BucketRecord): BucketEncryption {
   );
 }
 
-/** Returns the bucket's wrapping keys. Append-only, as objects store their key's list position. */
+/** Returns the bucket's key-encryption keys. Append-only: objects refer to them by list index. */
 export function bucketKeysOf(bucket: BucketRecord): readonly BucketKey[] {
   return (storedConfiguration(bucket, 'bucket-keys') as BucketKey[] | null) ?? [];
 }

@@ -21,7 +21,7 @@ export interface ObjectLockConfiguration {
   /** The default retention; null for none. */
   readonly rule: {
     readonly mode: Retention['mode'];
-    /** The unit of `count`, the default retention period. May be absent if `eventHold` is set. */
+    /** The default retention period is `count` of this unit. Absent if there is no fixed period. */
     readonly unit?: LockPeriod['unit'];
     readonly count?: number;
     readonly eventHold?: LockPeriod;
@@ -58,14 +58,14 @@ export function retentionByDefault(
   };
 }
 
-/** Returns the event hold, if on: a lock that lasts until released, plus a retention period. */
+/** Returns the event hold, if on. It locks a version until a set period after its release. */
 export function activeEventHold(retention: Retention | undefined): EventHold | undefined {
   return retention?.eventHold?.isOn === true ? retention.eventHold : undefined;
 }
 
 /**
- * Returns when a retention ends (O-29). An active event hold, which locks a version until a set
- * period after its release, is treated as released at `nowMs`.
+ * Returns when an Object Lock retention ends (O-29). An event hold locks a version until someone
+ * releases it, and for a set period afterwards. If one is still on, assumes a release at `nowMs`.
  */
 export function retainUntilMs(retention: Retention, nowMs: number): number {
   const hold = activeEventHold(retention);
@@ -74,8 +74,9 @@ export function retainUntilMs(retention: Retention, nowMs: number): number {
 
 /**
  * Computes the retention after a client's change. {@link mayChangeRetention} validates the result.
+ * An event hold locks a version until a client releases it, and then for a set period more.
  * @param wanted the request. If `untilMs` is 0 or `eventHold` absent, the old value stays (O-30).
- * @param isRelease ends the event hold, which locks a version until a set period after its release
+ * @param isRelease true if the request releases the event hold
  */
 export function changeRetention(
   old: Retention | undefined,
@@ -97,8 +98,9 @@ export function changeRetention(
 }
 
 /**
- * True if a request changes the retention mode, and inherits the old date or event hold instead of
- * stating one. Policy conditions check only stated values, so it could evade them (O-33).
+ * True if `wanted` changes the retention mode, but leaves the duration of the protection to be
+ * inherited from `old`. Policy conditions that limit this duration see only the values in the
+ * request, so such a request could evade them (O-33).
  */
 export function inheritsIntoMode(
   old: Retention | undefined,
@@ -110,7 +112,7 @@ export function inheritsIntoMode(
   return keepsHold || (wanted.untilMs === 0 && old.untilMs > nowMs);
 }
 
-/** Returns the next `changedMs` for `hold`: later than its last one, even if the clock lags. */
+/** Timestamps a change to an Object Lock hold: after its last change, even if the clock lags. */
 function nextChangeMs(hold: EventHold | undefined, nowMs: number): number {
   return Math.min(TIME_MS_MAX, Math.max(nowMs, (hold?.changedMs ?? 0) + 1));
 }
@@ -137,13 +139,16 @@ export function isLocked(version: VersionLock, nowMs: number, bypassesGovernance
 /** Sentinel end time for a lock that lasts until it is released, such as a legal hold. */
 export const HELD_UNTIL_MS = Number.MAX_SAFE_INTEGER;
 
-/** When the lock of a version ends by itself; 0 without a lock. */
+/** When a version's lock expires: 0 without a lock, `HELD_UNTIL_MS` while a hold is on. */
 export function lockEndMs(version: VersionLock): number {
   const isOpen = isHeld(version) || activeEventHold(version.retention) !== undefined;
   return isOpen ? HELD_UNTIL_MS : (version.retention?.untilMs ?? 0);
 }
 
-/** Whether a retention change is allowed: one in force can only be extended (O-11 to O-13). */
+/**
+ * Whether a retention change is allowed. An unexpired retention can only be extended, unless its
+ * mode is GOVERNANCE and `bypassesGovernance` is set (O-11 to O-13).
+ */
 export function mayChangeRetention(
   { retention: old }: VersionLock,
   { retention: wanted }: VersionLock,
@@ -164,11 +169,11 @@ function isBinding(
 }
 
 /**
- * True when `retention` protects at least as long and as strictly as `other`. An event hold
- * protects a version until it is released, and for a fixed period after that.
+ * True when `retention` protects at least as long and as strictly as `other`. Either may include an
+ * event hold, which locks a version until the hold is released, and for a fixed period after that.
  *
- * @param releasedMs when the event hold of `other` was released. If 0, an active event hold is
- *   covered only by another active one.
+ * @param releasedMs the time at which active holds are assumed to be released. 0 allows no release:
+ *   if `other` has an active hold, `retention` must have one too.
  */
 export function coversRetention(
   retention: Retention | undefined,
@@ -187,8 +192,9 @@ export function coversRetention(
 }
 
 /**
- * Sets or clears a legal hold. So that concurrent changes merge, it is one counter per region, and
- * held if any is odd. Setting raises `region`'s to odd; clearing rounds all up to even.
+ * Sets or clears a legal hold. The hold is stored as one counter per region, and is on if any
+ * counter is odd. Setting it raises the counter of `region` to the next odd number; clearing it
+ * rounds all counters up to even. Concurrent changes merge by taking each counter's maximum.
  */
 export function changeHold(
   { legalHold = {} }: VersionLock,
@@ -202,7 +208,10 @@ export function changeHold(
   return Object.fromEntries(counters);
 }
 
-/** Merges a version's local and replicated Object Lock state. Retention never weakens (O-25). */
+/**
+ * Merges a version's local and replicated Object Lock state. Retention never weakens (O-25).
+ * @param trustedMs the time for expiry checks: surely reached, even if the clock jumped ahead
+ */
 export function mergeLocks(
   local: VersionLock,
   remote: VersionLock,
@@ -223,14 +232,15 @@ function mergeRetentions(
   const present = both.filter((retention) => retention !== undefined);
   if (present.length === 0) return undefined;
   const eventHold = mergeEventHolds(present.flatMap((each) => each.eventHold ?? []));
-  // An event hold retains a version while on, and for a period after its release. For the local
-  // retention (`both[0]`), count that period from now; for the remote one, from the release.
+  // An event hold retains a version while on, and for a period after its release. If only one side
+  // has seen the release, the other side's period must start too: now for the local retention
+  // (`both[0]`), whose hold was in force here until now, or at the release for the remote one.
   const endOf = (each: Retention): number => {
     if (eventHold === undefined || eventHold.isOn) return each.untilMs;
     return retainUntilMs(each, each === both[0] ? nowMs : eventHold.changedMs);
   };
   const untilMs = Math.max(...present.map(endOf));
-  // An expired COMPLIANCE retention does not impose its mode on a later retention.
+  // Keep COMPLIANCE mode only if a retention in that mode is unexpired or is the last to end.
   const isStrict = present.some(
     (each) =>
       each.mode === 'COMPLIANCE' &&
@@ -241,8 +251,8 @@ function mergeRetentions(
 }
 
 /**
- * Merges copies of an event hold, which locks a version until released and for a period after. The
- * latest change decides if it is on. Among copies that are on, the longest period wins (O-32).
+ * Merges the regions' states of an event hold, which locks a version until released and for a
+ * period after. The latest change decides if it is on. If it is on in both, the longer period wins.
  */
 function mergeEventHolds(holds: readonly EventHold[]): EventHold | undefined {
   const [last] = holds.toSorted(

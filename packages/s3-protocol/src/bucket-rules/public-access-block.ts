@@ -45,7 +45,7 @@ export function accountAccessBlockOf(
   return stored === null ? NOTHING_BLOCKED : (JSON.parse(stored) as PublicAccessBlock);
 }
 
-/** Returns the effective Block Public Access flags: those of the bucket or its account (P-5). */
+/** Returns the Block Public Access flags: each is on if the bucket or its account sets it (P-5). */
 export function publicAccessBlockOf(
   bucket: BucketRecord,
   accounts: BucketOwners,

@@ -5,7 +5,7 @@ import type { BucketRecord, Tracking } from '@azimuth/records';
 
 import { dayMsOf } from './lifecycle/days';
 
-/** The serialized documents in the root Raft group, by name. */
+/** Cluster-wide JSON records by name. One of them holds the default for `windowDays`. */
 type Documents = Pick<ReadonlyMap<string, string>, 'get'>;
 
 const DEFAULT_DOCUMENT = `${RECOVERY_WINDOW}/${DEFAULT_WINDOW}`;
@@ -18,7 +18,7 @@ export function windowDaysOf(
   return bucket.windowDays ?? Number(documents.get(DEFAULT_DOCUMENT) ?? 0);
 }
 
-/** Returns the length of the bucket's recovery window in ms, or 0 if it has none. */
+/** Returns for how many ms the bucket keeps deleted versions recoverable; 0 if it does not. */
 export function windowMsOf(
   bucket: Pick<BucketRecord, 'windowDays'>,
   view: { documents(): Documents; map(): { readonly settings: ClusterSettings } },

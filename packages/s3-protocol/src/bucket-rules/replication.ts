@@ -44,16 +44,16 @@ export interface ReplicationRule {
   readonly prefix: string;
   /** Set if the rule had no `Prefix` element, so that GetBucketReplication omits it too. */
   readonly isPrefixOmitted?: true | undefined;
-  /** A version must have all these tags. */
+  /** The rule applies only to versions that have all these tags. */
   readonly tags: Readonly<Record<string, string>>;
   /** The prefixes and tags that the filter's `Not` element excludes. */
   readonly excluded?: ReplicationExclusion | undefined;
   readonly destination: ReplicationDestination;
   /** Whether delete markers are replicated. Null in the V1 schema, which has no such element. */
   readonly copiesDeleteMarkers: boolean | null;
-  /** True when changes of tags and ACL are also copied from replicas (R-9). */
+  /** True if tag and ACL changes replicate even when made on an object that is a replica (R-9). */
   readonly copiesReplicaModifications?: boolean | undefined;
-  /** `ExistingObjectReplication`. Never true: an operator backfills existing objects instead. */
+  /** `ExistingObjectReplication`, stored only to echo it back. Enabling it is not supported. */
   readonly copiesExistingObjects?: boolean | undefined;
   /** True when versions with SSE-KMS and DSSE-KMS are copied too (R-8). */
   readonly copiesKmsObjects?: boolean | undefined;
@@ -94,11 +94,11 @@ export interface ReplicationTarget {
   /** `azimuth` keeps ids, times and attributes of versions. `s3` is any other store. */
   readonly kind: 'azimuth' | 's3';
   readonly accessKey: string;
-  /** The secret key, encrypted with the cluster's root key under {@link targetSecretPurpose}. */
+  /** The secret key, encrypted with the cluster's root key and bound to this replication target. */
   readonly sealedSecretKey: string;
 }
 
-/** Returns the encryption label that binds a target's secret key to its bucket and destination. */
+/** The encryption context that ties a stored secret key to one replication target. */
 export function targetSecretPurpose(bucketId: string, destination: string): string {
   return `replication-target:${bucketId}:${destination}`;
 }
@@ -149,7 +149,10 @@ export function requestedCopies(bucket: BucketRecord, version: ReplicatedVersion
   return pendingFor(matchingRules(bucket, version));
 }
 
-/** Returns PENDING for each destination that must get a replica's tag or ACL change (R-9). */
+/**
+ * For a tag or ACL change on a version that was itself replicated to us: returns the replication
+ * status PENDING for each destination to which the rules forward such changes (R-9).
+ */
 export function requestedChangeCopies(bucket: BucketRecord, key: string): RequestedCopies {
   const rules = chosenRules(bucket, { key, tags: {} });
   return pendingFor(rules.filter((rule) => rule.copiesReplicaModifications === true));
@@ -184,10 +187,7 @@ function selects(
   return hasPrefix(rule.prefix) && Object.entries(rule.tags).every(hasTag);
 }
 
-/**
- * Returns the version's replication destinations that no rule selects any more. Rules are matched
- * by filter, not by id, and disabled rules still count.
- */
+/** Returns the version's replication destinations with no matching rule, even a disabled one. */
 export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readonly string[] {
   const isWanted = (name: string): boolean =>
     (replicationOf(bucket)?.rules ?? []).some(
@@ -196,7 +196,7 @@ export function abandonedCopies(bucket: BucketRecord, head: VersionHead): readon
   return Object.keys(head.replication ?? {}).filter((name) => !isWanted(name));
 }
 
-/** True while replication is PENDING or FAILED for a destination not in `abandoned` (L-20). */
+/** True if replication is PENDING or FAILED, ignoring the destinations in `abandoned` (L-20). */
 export function awaitsCopy({ replication }: VersionHead, abandoned: readonly string[]): boolean {
   return Object.entries(replication ?? {}).some(
     ([name, { status, reason }]) =>

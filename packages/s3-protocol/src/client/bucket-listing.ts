@@ -40,7 +40,7 @@ export interface ListedVersion {
   /** The ETag without quotes; empty for a delete marker, and when the store lists none. */
   readonly etag: string;
   readonly lastModifiedMs: number;
-  /** The version's encoded attributes, from an XML element that only Azimuth adds to listings. */
+  /** The version's attributes, encoded as in `x-amz-azimuth-replica`. Only Azimuth lists them. */
   readonly replicaHeader?: string | undefined;
 }
 
@@ -146,7 +146,8 @@ function nextCursor(
   const lastKey = entries.at(-1)?.key ?? '';
   const marker = field('NextKeyMarker') || field('NextMarker') || lastKey;
   if (marker === '') throw badListing('truncates its listing without a marker');
-  // Ceph RGW and Swift do not URL-encode the marker, so keep it as is if it equals the last entry.
+  // Ceph RGW and Swift do not URL-encode the marker. One that already equals the last decoded key
+  // or prefix must therefore not be decoded again.
   const key = marker === lastKey || marker === prefixes.at(-1) ? marker : decode(marker);
   const versionId = field('NextVersionIdMarker');
   return { key, ...(versionId !== '' && { versionId }) };

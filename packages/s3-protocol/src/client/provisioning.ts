@@ -65,8 +65,8 @@ export class Provisioner {
   }
 
   /**
-   * Creates the user if needed, and returns a new access key. Deletes the user's earlier keys,
-   * except the oldest, which may be in use.
+   * Creates the user if needed, and returns a new access key. Keeps the user's oldest key, since a
+   * client may still be using it, and deletes the other existing keys.
    */
   async createUser(user: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
     const { name: UserName, path: Path, bucket, actions } = user;

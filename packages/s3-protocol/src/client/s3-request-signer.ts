@@ -27,9 +27,8 @@ const PAYLOAD_HEADER = 'x-amz-content-sha256';
 const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD';
 
 /**
- * AWS Signature Version 4 in the Authorization header ("Authenticating requests: using the
- * Authorization header"). It uses the cheapest permitted form: it does not sign the body, unless
- * the request has its hash in `x-amz-content-sha256`, and derives the signing key only once a day.
+ * Signs requests with AWS Signature Version 4, in the Authorization header. The body is unsigned,
+ * unless the caller supplies its hash in `x-amz-content-sha256`.
  */
 export class S3RequestSigner {
   readonly #credentials: S3Credentials;

@@ -57,8 +57,7 @@ export function hexDigit(code: number): number {
 }
 
 /**
- * Decodes once. The result must be valid UTF-8. Nothing is normalised: `a//b`, `a/../b` and
- * `%2e%2e` keep their bytes.
+ * Percent-decodes once, as UTF-8. Paths such as `a//b` and `a/../b` are not normalised.
  *
  * @throws S3Error InvalidURI when an escape or the UTF-8 is broken.
  */

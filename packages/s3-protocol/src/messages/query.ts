@@ -30,7 +30,7 @@ export function splitQuery(text: string): RawParameter[] {
 
 const NO_QUERY: Query = new Map();
 
-/** Decodes a query. @throws S3Error InvalidURI; InvalidArgument if, say, `X-Amz-Date` repeats */
+/** Decodes a query. @throws S3Error InvalidURI; InvalidArgument for, e.g., a repeated `x-amz-*` */
 export function decodeQuery(parameters: readonly RawParameter[]): Query {
   if (parameters.length === 0) return NO_QUERY;
   const query = new Map<string, string>();

@@ -2,7 +2,7 @@
 export interface RequestNotes {
   /** `iam`, `sts`, `kms`, `admin` or `signin`; absent for S3. */
   service?: string;
-  /** Whether the request changes nothing. Set only if the operation name does not show it. */
+  /** True if the request changes nothing. If absent, that is inferred from the operation name. */
   isReadOnly?: boolean;
   errorCode?: string;
   /** An unexpected error that the client saw as an internal error. */
@@ -15,7 +15,7 @@ export interface RequestNotes {
   key?: string;
   /** The size of the version or part that was written. */
   sizeBytes?: number;
-  /** The source of a copy, or the entries of DeleteObjects. */
+  /** Objects that the URL does not name: a copy's source, or the entries of DeleteObjects. */
   others?: TouchedObject[];
 }
 

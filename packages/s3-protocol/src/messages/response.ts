@@ -14,7 +14,7 @@ export type ResponseBody =
   | { readonly kind: 'text'; readonly contentType: string; readonly text: string }
   /** A body of unknown length. Each chunk is sent at once. */
   | { readonly kind: 'stream'; readonly write: (sink: ByteSink) => Promise<void> }
-  /** `write` pushes `sizeBytes` bytes. A HEAD response states the length and pushes nothing. */
+  /** A body of known length, which `write` sends to its sink. For HEAD, only the length is sent. */
   | {
       readonly kind: 'bytes';
       readonly sizeBytes: number;

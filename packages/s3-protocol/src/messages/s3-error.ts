@@ -304,7 +304,7 @@ const SHOWN_AS_UNAVAILABLE: ReadonlyMap<string, S3ErrorOptions> = new Map([
     {
       message:
         'This region is passive. Another region takes the writes now. Send them to its endpoint.',
-      // Make the retry go through the load balancer again, which knows the active region.
+      // Force a reconnect, so that a load balancer can route the retry to the writable region.
       headers: { connection: 'close' },
     },
   ],
@@ -335,7 +335,7 @@ export function toS3Error(error: unknown): S3Error {
     return new S3Error(code, {}, { message, cause: error });
   }
   if (error.code === 'DECRYPTION_FAILED' && error.detail['isForeign'] === true) {
-    // Not a 500: any tenant can send an undecryptable replica, and must not trigger alerts with it.
+    // Not a 500, or any tenant could trigger alerts by replicating bad ciphertext into its bucket.
     const message = 'The sender of this replica has stored bytes that its key does not decrypt.';
     return new S3Error('InvalidObjectState', {}, { message, cause: error });
   }

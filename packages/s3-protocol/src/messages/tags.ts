@@ -8,7 +8,7 @@ import type { XmlElement } from './xml/xml-element';
 import { element, textElement, xmlDocument } from './xml/xml-writer';
 import type { XmlFragment } from './xml/xml-writer';
 
-/** Key → value. Tags from a document keep its order; tags from a header are sorted by key. */
+/** Key → value. Tags from an XML body keep their order; those from a header are sorted by key. */
 export type ObjectTags = Readonly<Record<string, string>>;
 
 export const OBJECT_TAGS_MAX = 10;

@@ -19,9 +19,8 @@ import { openTunnel } from './open-tunnel';
 export const SERVER_SCHEME = 'azimuth://';
 
 /**
- * Connects to the admin API of one of these servers, preferring a ready one. If all are stopped,
- * busy or on release 1.0, or the settings name no server, this process runs the admin operations
- * itself, with the same auditing.
+ * Connects to the admin API of one of the `candidates`, preferring a server that is ready. If none
+ * accepts an admin session, this process runs the operations itself, with the same auditing.
  */
 export async function connectAdmin(
   candidates: readonly AdminSettings[],

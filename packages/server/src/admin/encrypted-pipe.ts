@@ -35,7 +35,7 @@ export class EncryptedPipe implements Pipe {
   #receivedCount = 0;
   /** The size of the next frame; null while its length prefix is expected. */
   #frameBytes: number | null = null;
-  /** Heartbeats sent since the peer's last data. Unlike a timer, it ignores our own stalls. */
+  /** Heartbeats sent since the peer's last data. A timeout would misfire if our process paused. */
   #missedHeartbeats = 0;
   #cancelBeat: () => void = () => undefined;
 

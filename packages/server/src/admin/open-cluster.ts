@@ -25,7 +25,7 @@ export async function openSession(
  * so it works while this server's roles are stopped, and sees all earlier changes.
  */
 export async function openCluster(settings: AdminSettings, host: Host): Promise<ClusterAccess> {
-  // Imported lazily, so that workers and servers without admin calls never load the package.
+  // Imported lazily, so that a process that serves no admin call never loads the package.
   const { StorageInspector, VIEW_POLL_MS } = await import('@azimuth/admin');
   const { clusterId, tls, metadataPeers, data } = settings;
   const { clock, random, network, files } = host;

@@ -21,7 +21,7 @@ const HANDSHAKE_TIMEOUT_MS = 3_000;
 
 interface PendingCall {
   readonly options: NonNullable<Parameters<AdminCaller['call']>[2]>;
-  /** A client-side error that cannot be serialized, such as EPIPE. The call rejects with it. */
+  /** An error from a local callback in `options`, such as EPIPE. The call rejects with it. */
   failure?: unknown;
 }
 

@@ -3,7 +3,8 @@
  * docs/decisions/0050-admin-api-for-all-commands.md.
  *
  * 1. The client sends an HTTP CONNECT request with a nonce.
- * 2. The server responds with a `Handshake`, encrypted for that nonce with the cluster's admin key.
+ * 2. The server returns a `Handshake`, bound to the nonce and encrypted with a key derived from the
+ *    cluster secret.
  * 3. Both call each other through an `EncryptedPipe` under the handshake's session key.
  */
 import type { OperationName } from '@azimuth/admin';

@@ -14,10 +14,10 @@ import { contactsOf, firstStep, NO_CLUSTER } from './first-step';
 import type { FirstStep, Handshake } from './first-step';
 
 const RETRY_MS = 500;
-/** How many initial join attempts poll unreachable servers rapidly, as they may be starting. */
+/** For this many join attempts, retry as soon as the unreachable servers open their ports. */
 const PROBING_ROUNDS = 20;
 const PROBE_INTERVAL_MS = 50;
-/** How long the handshake listener stays open after bootstrap, for the other initial members. */
+/** How long to keep answering handshakes after bootstrap, so slower servers can finish too. */
 const LINGER_MS = 4 * PROBE_INTERVAL_MS;
 const ROUNDS_PER_WARNING = 20;
 
@@ -37,7 +37,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
   const issue = await openIssuer(keys, context);
   const tls = await issue({ ...self, clusterId: NO_CLUSTER, role: 'metadata' });
   const access = { rpc, tls, clusterId: NO_CLUSTER };
-  // Listen without services, so that other servers can read our identity from the certificate.
+  // Serve only TLS handshakes for now: starting peers learn our identity from our certificate.
   const listen = { host: config.listenHost, port: self.port };
   const listener = await startRpcServer({ ...listen, ...access, logger }, []);
   try {
@@ -56,7 +56,7 @@ export async function findCluster(context: ServerContext): Promise<void> {
       if (step.kind === 'bootstrap') bootstrap(context, step.clusterId, step.peers);
       if (step.kind === 'join') await tryToJoin(context, step, issue);
     }
-    // Keep answering handshakes briefly, so that slower servers can also finish bootstrapping.
+    // Servers that bootstrap together with us may still need our handshake, so linger briefly.
     const isAwaited = state.current.membership === 'founding' && config.join.length > 1;
     if (isAwaited) await Promise.all([context.certificates.refresh(), clock.sleep(LINGER_MS)]);
   } finally {
@@ -131,7 +131,8 @@ async function tryToJoin(
     if (config.roles.some((role) => role === 'storage' || role === 'metadata')) {
       await client.root('AddZone', { zone });
     }
-    // Store the cluster's initial index group count. A restored backup may have fewer than now.
+    // Store the index group count at bootstrap, not the current one: restoring an older backup can
+    // lower the count again.
     const { region, foundedIndexGroups: indexGroups = settings.indexGroups } = settings;
     state.change({
       membership: metadataNodes.some(({ nodeId }) => nodeId === metadataId) ? 'founding' : 'none',
@@ -145,7 +146,7 @@ async function tryToJoin(
   }
 }
 
-/** Rejects a server name that is taken: namesakes would declare each other's disks lost. */
+/** Throws if another server of the cluster has our name, which serves as the storage node id. */
 function requireFreeName(
   { config, state }: ServerContext,
   nodes: ClusterMapDocument['nodes'],

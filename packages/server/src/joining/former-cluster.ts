@@ -13,7 +13,7 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** Returns the admin route by which peers tell a wiped server that it began a second cluster. */
+/** Returns the admin route that warns a wiped server that its former cluster still exists. */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {
@@ -26,7 +26,7 @@ export function formerClusterRoute(context: ServerContext): AdminEndpoints['cond
   return { [pathOf(context)]: notice };
 }
 
-/** Warns another cluster's server that its address belongs to one of our members. Never rejects. */
+/** Tells another cluster's server that it runs at one of our members' addresses. Never rejects. */
 export async function notifyForeignServer(
   context: ServerContext,
   { host, port }: HostPort,

@@ -23,9 +23,9 @@ export class HistoryFiles {
   readonly #ofData: HistoryFile;
   /** By disk path, the file with the newest Raft position seen, to detect a metadata rollback. */
   readonly #ofDisks = new Map<string, HistoryFile>();
-  /** The paths of the disks whose `HistoryFile` is not loaded yet, each with any read in flight. */
+  /** Disks whose `HistoryFile` is not loaded yet: from path to the read in flight, or null. */
   readonly #unread: Map<string, Promise<void> | null>;
-  /** The Raft log index last saved on each disk, by id. A disk with a lower one was rolled back. */
+  /** By disk id, the Raft index last saved there. A disk that holds a lower one was rolled back. */
   readonly #recorded: ReadonlyMap<string, number>;
 
   constructor(context: ServerContext, disks: readonly string[]) {
@@ -59,15 +59,17 @@ export class HistoryFiles {
     const old = disks.filter(({ path, diskId }) => {
       const ofDisk = this.#ofDisks.get(path)?.durable;
       if (ofDisk === undefined) return false;
-      // After a disaster recovery, a lower Raft index on the disk does not mean a rollback.
+      // A disk was rolled back if its Raft index is below the one that the data directory recorded
+      // for it. But the two are not comparable if only the disk has seen a disaster recovery.
       const isRecovered = recoveryEpochOf(ofDisk) > recoveryEpochOf(ofData);
       return !isRecovered && ofDisk.index < (recorded.get(diskId) ?? 0);
     });
     if (old.length === 0) return;
     const hint = 'see "Rolled-back disks under newer metadata" in docs/operations/server.md';
     logger.error({ disks: old, hint }, 'disks were rolled back; they lack the newer shards');
-    // If this is the only metadata server and all its disks were rolled back, tell `azimuth
-    // status`. Verification finds blobs by their shards, so it misses those with none left.
+    // If all disks of the only metadata server were rolled back, newer objects may have no shard
+    // left. Shard verification starts from the disks' listings and would miss that loss, so set a
+    // flag that makes `azimuth status` warn.
     const isAlone = hasReplica && state.cluster.metadataPeers.length === 1;
     if (isAlone && old.length === disks.length) state.change({ hasOldDisks: true });
   }
@@ -77,8 +79,8 @@ export class HistoryFiles {
     const { nodes, clock } = this.#context;
     const update = (): void => {
       const { current, markIndex } = nodes.local.seen;
-      // Only the first disk gets `markIndex`, which forces an immediate save after object writes.
-      // One up-to-date disk is enough to detect a later rollback of the data directory.
+      // Passing `markIndex` makes a file save the Raft position promptly after object writes. Do so
+      // only on the first disk: one is enough to detect a later rollback of the data directory.
       for (const [n, file] of [...this.#ofDisks.values()].entries())
         file.update(current, n === 0 ? markIndex : 0);
       this.#ofData.update(this.#withDisks(current), markIndex);
@@ -112,7 +114,7 @@ export class HistoryFiles {
   async #read(path: string): Promise<void> {
     const file = this.#fileIn(path, DISK_IDENTITY);
     try {
-      // Skip an unformatted disk (`stat` throws): it must stay empty, so it gets no history file.
+      // `stat` throws for an unformatted disk, which we skip because it must stay empty.
       await this.#context.files.stat(join(path, DISK_IDENTITY));
       await file.load();
     } catch {

@@ -24,7 +24,7 @@ interface OwnReplica {
   /** True when the replica predates the cluster's latest disaster recovery, and so is obsolete. */
   readonly isSuperseded?: boolean;
   readonly mayJoin: boolean;
-  /** True when this node was removed as a voter only to balance the zones. */
+  /** True if this server lost its Raft membership only to spread the voters evenly over zones. */
   readonly wasDisplaced?: boolean;
 }
 
@@ -46,7 +46,8 @@ export function membershipStep(
   }
   // This node has run before but lost its log. Give up its id, or it could vote twice.
   if (!hasLog && entry.incarnation !== null) return { kind: 'give-up', membership: 'none' };
-  // This server has its old Raft replica back, so cancel the join of the one meant to replace it.
+  // This server got its old Raft replica (`entry`) back while a replacement (`former`) was still
+  // joining. Cancel that join.
   if (entry.state === 'leaving' && former?.state === 'joining') {
     return { kind: 'request', add: [], remove: [former.nodeId] };
   }
@@ -94,7 +95,7 @@ export function wantedMember(
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
-/** Finds an earlier metadata node of this server whose removal has not begun. */
+/** Finds a member that ran on this server under an older node id, and is not yet being removed. */
 function formerOf(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,

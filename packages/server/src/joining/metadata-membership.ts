@@ -81,7 +81,7 @@ export async function followMembership(
       since = response.version;
     } catch (error) {
       contacts.isDisconnected = true;
-      // Do not log an unreachable cluster: the roles already do.
+      // Do not log an unreachable cluster: this server's other services already do.
       if (!hasCode(error, 'CANCELLED', 'UNAVAILABLE', 'TIMEOUT') && String(error) !== lastProblem) {
         logger.warn({ error }, 'cannot join the metadata nodes yet; will retry');
       }
@@ -121,15 +121,16 @@ export async function startReplica(context: ServerContext): Promise<void> {
 /** Moves this server's metadata files aside, undeleted. Its metadata node must have stopped. */
 export function quarantineReplica(context: ServerContext, membership: 'none' | 'retired'): void {
   const { config, state, clock, random, logger } = context;
-  // Save the state before moving the files: if we crash in between, startup still finds them.
+  // Save the state first, or a crash could leave it claiming a replica whose files are gone.
   state.change({ ...withoutReplica(state.current, random), membership });
   const folder = quarantine(context.files, metadataDirectory(config.data), clock.wallMs());
   if (folder !== null) logger.warn({ folder }, 'quarantined the metadata replica');
 }
 
 /**
- * Reconciles this server's metadata replica with `members`, the current Raft membership. The caller
- * must have read it from a quorum whose data was not restored from an older copy.
+ * Reconciles this server's metadata replica with `members`, the current Raft membership. It must
+ * come from a quorum that was not restored from an older copy: an outdated list could make this
+ * server give up a replica that the cluster needs.
  */
 async function follow(
   context: ServerContext,
@@ -167,7 +168,8 @@ async function follow(
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // This server is a Raft member, so report it as not ready until its metadata node starts.
       nodes.waitsFor ??= WAITS_FOR_NODE;
-      // Refresh the certificates, because the metadata node may have a new id.
+      // The metadata node gets a new id when it drops its replica, and then needs a new
+      // certificate.
       await context.certificates.refresh();
       return startReplica(context);
     case 'give-up':
@@ -176,7 +178,7 @@ async function follow(
       quarantineReplica(context, step.membership);
       return follow(context, members, known, client);
     case 'request':
-      // Another server's membership change may win the race. The next map shows the outcome.
+      // A concurrent request by another server may win. A later cluster map shows which one did.
       await client.intend({ ...step, kind: 'change' }, false);
       return;
     case 'stay':
@@ -185,8 +187,8 @@ async function follow(
 }
 
 /**
- * Makes this node a voter of the root Raft group if it is not one and its zone has lost its voter.
- * Removes it from that group if it is a surplus voter, as can happen after bootstrap.
+ * Spreads the root Raft group's voters over the zones. Adds this node as a voter if its zone has
+ * lost its voter. Removes it if its zone holds so many votes that losing it would lose the quorum.
  */
 async function balanceVotes(
   members: readonly MetadataNodeEntry[],
@@ -203,7 +205,7 @@ async function balanceVotes(
   if (wanted !== null) await client.intend({ kind: 'change', add: [self], ...wanted }, false);
 }
 
-/** Adds to the last disaster recovery's record how far this server saw the old Raft log reach. */
+/** Reports the last Raft entry seen here before a disaster recovery, to show what was lost. */
 async function reportLostHistory(
   { state, nodes }: ServerContext,
   client: MetadataAdministration,

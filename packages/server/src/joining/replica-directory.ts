@@ -78,7 +78,7 @@ export function claimDirectory(
   nowMs: number,
 ): void {
   const directory = metadataDirectory(data);
-  // If a crash interrupted moving an old replica's files aside, move the rest now.
+  // A leftover `values` folder means that a crash interrupted moving an old replica aside. Finish.
   if (files.existsSync(join(directory, 'values'))) quarantine(files, directory, nowMs);
   files.mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeReplicaOwner(files, data, owner);
@@ -99,7 +99,7 @@ export function hasSupersededReplica(
 
 /** Moves a directory's files into a quarantine folder. Returns that folder, or null if empty. */
 export function quarantine(files: FileSystem, directory: string, nowMs: number): string | null {
-  // Move the Raft log first, so that a crash cannot leave it behind without its data files.
+  // Move the Raft log first, so that a crash cannot leave a log in `directory` without its data.
   const names = contentsOf(files, directory).sort(
     (a, b) => Number(b === 'log') - Number(a === 'log'),
   );
@@ -113,7 +113,7 @@ export function quarantine(files: FileSystem, directory: string, nowMs: number):
   return folder;
 }
 
-/** Finds the target of an interrupted quarantine move. `names` are the files not yet moved. */
+/** Finds the quarantine folder into which a replica was partly moved. `names` are still to move. */
 function interruptedFolder(
   files: FileSystem,
   directory: string,

@@ -22,7 +22,7 @@ const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** How long a peer's identity is cached, to spare an overloaded server more TLS handshakes. */
 const IDENTITY_CACHE_TTL_MS = 5_000;
 
-/** Probes unreachable peers, to detect moved, cloned, wiped or rolled-back servers. */
+/** Checks who answers at failed peers' addresses, to detect moved, cloned or reset servers. */
 export class ServerContacts {
   /** The metadata ports of the servers that the cluster reports as down, by name. */
   readonly down = new Map<string, HostPort>();
@@ -59,7 +59,7 @@ export class ServerContacts {
   async requireNoClone(): Promise<void> {
     const { config, state } = this.#context;
     const { name, address, membership } = state.current;
-    // Skip the clone check right after bootstrap, when the peers have just confirmed our identity.
+    // This is a founding member's first startup, so its peers have just confirmed its identity.
     if (membership === 'founding' && address === null) return;
     const addresses = [
       ...(address === null ? [] : [address]),
@@ -119,8 +119,9 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // Loading the certificate issuer can be slow, so do it before a handshake needs it. A wiped
-      // peer waits only briefly for our handshake, and then starts serving as a new cluster.
+      // Loading the certificate issuer can be slow, so do it before a handshake needs it. A peer
+      // that restarted with empty disks waits only briefly to hear from us. After that it assumes
+      // that there is no cluster, and starts a new one.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));
@@ -146,7 +147,7 @@ export class ServerContacts {
     state.change({ cluster: { ...state.cluster, metadataPeers } });
   }
 
-  /** Probes the `join` addresses. Returns true if a metadata node has moved to one of them. */
+  /** Asks who listens at each `--join` address. True if a metadata node has a new address. */
   async #readJoinList(): Promise<boolean> {
     const { config, state } = this.#context;
     const { clusterId, metadataPeers } = state.cluster;
@@ -165,8 +166,9 @@ export class ServerContacts {
       if (peer.nodeId === state.current.metadataId || this.#moved.has(peer.nodeId)) continue;
       const known = others.filter(({ nodeId }) => nodeId === peer.nodeId);
       if (known.some(({ host, port }) => host === peer.host && port === peer.port)) continue;
-      // `--join` may give a second address of a peer that has not moved. Switching restarts our
-      // roles, so do it only if the recorded address fails two probes.
+      // `--join` may name a second address of a peer that has not moved. Adopting it restarts this
+      // server's services, so first probe twice whether the peer still responds at its recorded
+      // address (or, for an unknown peer, whether any recorded peer does).
       const recorded = known.length > 0 ? known : others;
       if ((await this.#isAnyResponding(recorded)) || (await this.#isAnyResponding(recorded)))
         continue;
@@ -183,9 +185,10 @@ export class ServerContacts {
   }
 
   /**
-   * Handshakes with a metadata node that is not a known member, such as a rolled-back replica or a
-   * wiped server that bootstrapped its own cluster. Raft never contacts those, so only this tells
-   * them that they are stale. The reply may instead show that we have missed a cluster restore.
+   * Handshakes with a metadata node that is not a known member, to tell it that it is stale. It may
+   * be a rolled-back replica, or a wiped server that bootstrapped its own cluster. Raft contacts
+   * only members, so the node would not find out otherwise. Its reply may instead show that we are
+   * the stale one, because the cluster went through a disaster recovery without us.
    */
   async #visit({ host, port }: HostPort, signal: AbortSignal): Promise<void> {
     const { state } = this.#context;
@@ -232,7 +235,7 @@ export class ServerContacts {
     return decodeHandshake(response);
   }
 
-  /** Passes `other` to the local metadata node and returns its handshake; null without a node. */
+  /** Sends a peer's Raft log summary to our metadata node, if any, and returns that node's. */
   async #handshakeLocally(other: Handshake | null): Promise<Handshake | null> {
     const { state, nodes } = this.#context;
     const handle = nodes.local.metadata.get(state.current.metadataId);
@@ -246,7 +249,7 @@ export class ServerContacts {
     return encodeRecord({ kind: 'greet', clusterId, greeting } satisfies SessionRequest);
   }
 
-  /** This server's S3 addresses in the cluster map; empty unless the cluster responds at once. */
+  /** Asks the peers for this server's S3 addresses in the cluster map; empty if that fails. */
   async #recordedAddresses(): Promise<HostPort[]> {
     const { state } = this.#context;
     const { name, metadataId } = state.current;

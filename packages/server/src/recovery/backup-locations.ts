@@ -111,7 +111,10 @@ export async function verifyBackupIn(
   return (await openBackup(at, sources, host)).verify(pacing);
 }
 
-/** Reads a backup's keyring and signs it. @throws StoreError as `StoredBackup.open` */
+/**
+ * Reads a backup's KMS keys, and signs them so that a restore can detect tampering.
+ * @throws StoreError as `StoredBackup.open`
+ */
 export async function readKeyringIn(at: BackupAt, sources: ConfigSources, host: Host) {
   const { keyring } = (await openBackup(at, sources, host)).manifest;
   return { keyring, signature: signKeyring(keyring, rootKeyOf(sources, host)) };

@@ -42,7 +42,8 @@ export async function requireStopped(
 }
 
 /**
- * Probes all known servers for running metadata nodes, and for the latest disaster recovery seen.
+ * Probes all known servers. Returns the metadata nodes that still run, and the highest recovery
+ * epoch (a number that each disaster recovery raises) known to any storage node.
  *
  * @throws StoreError UNAUTHENTICATED if a server has another cluster secret, so cannot be checked
  */

@@ -26,7 +26,7 @@ import { beginRecovery, inspect, nextRecovery, requireSurvivor } from './recover
  * Object writes go to index groups, but normally cause an entry in `root` within 1 s too.
  */
 const ROOT_BEHIND_MS_MAX = 5_000;
-/** Recovery flags a replica whose last peer contact is this far behind the `root` log's end. */
+/** Disaster recovery warns of stale data if a replica had no peer contact for this long. */
 const UNHEARD_MS_MAX = 15 * 60_000;
 
 /** The plan for recovering from quorum loss with the metadata replica of one stopped server. */
@@ -44,7 +44,9 @@ export interface RecoveryPlan {
   readonly rivals: readonly Pick<GroupEnd, 'group' | 'longerIn'>[];
   /** The Raft groups whose surviving replica has lost entries, is corrupt, or has diverged. */
   readonly damagedGroups: readonly string[];
-  /** The Raft groups whose surviving replica may be stale, as its server lost contact early. */
+  /**
+   * Raft groups whose replica may be stale: it was cut off at `heardMs`, long before the outage.
+   */
   readonly oldGroups: readonly { readonly group: string; readonly heardMs: number }[];
   /**
    * True when the root group lags the index groups, so objects may refer to buckets, encryption
@@ -124,8 +126,8 @@ export async function planRecovery(
 }
 
 /**
- * Throws INVALID_ARGUMENT unless `directory` holds another server's metadata replica, from the same
- * cluster and with the same number of disaster recoveries as ours.
+ * Throws INVALID_ARGUMENT unless `directory` holds another server's metadata replica. Its cluster
+ * id and its count of disaster recoveries must match those in our own data directory, `data`.
  */
 function requireSibling(files: FileSystem, directory: string, data: string): string {
   const refuse = (reason: string): never => {

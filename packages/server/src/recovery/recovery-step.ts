@@ -18,7 +18,7 @@ import type { ClusterMember, ServerState } from '../server-state';
 import { probeServers, requireStopped } from './probe-servers';
 import type { ServerProbe } from './probe-servers';
 
-/** A stopped server that may become the only voter, because no metadata node responds. */
+/** A stopped server from which disaster recovery restarts Raft, with it as the only voter. */
 export interface Survivor {
   readonly host: Host;
   readonly config: ServerConfig;
@@ -31,8 +31,8 @@ export interface Survivor {
 /**
  * Checks that this server is stopped and that no metadata node responds.
  *
- * @param aboveEpoch the number of the last disaster recovery, as given by the operator in case only
- *   stopped servers know it
+ * @param aboveEpoch the sequence number of the last disaster recovery. The operator supplies it,
+ *   because the servers that know it may all be stopped.
  * @throws StoreError UNAVAILABLE while the server runs; PRECONDITION_FAILED; UNAUTHENTICATED;
  *   INVALID_ARGUMENT when `aboveEpoch` has reached the maximum number of recoveries
  */
@@ -64,7 +64,7 @@ export async function inspect(survivor: Survivor): Promise<readonly GroupEnd[]> 
  * Describes the disaster recovery that would begin now. Its epoch, which numbers the cluster's
  * recoveries, exceeds every one known to this server or reported by the others.
  *
- * @param backup the source of the replica, if it was restored
+ * @param backup the backup from which this server's metadata was restored, if any
  * @throws StoreError INVALID_ARGUMENT when the epoch would exceed its maximum
  */
 export function nextRecovery(
@@ -110,8 +110,8 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   const { clusterId } = cluster;
   const { epoch: recoveryEpoch, recoveredMs } = recovery;
   writeReplicaOwner(host.files, config.data, { clusterId, metadataId, recoveryEpoch, recoveredMs });
-  // Record the new Raft position on every disk, so that this server's roles reject a metadata node
-  // that comes back with the log from before the recovery.
+  // Record the new Raft position on every disk, so that this server rejects a metadata node that
+  // comes back with the log from before this disaster recovery.
   for (const file of historyFiles(survivor)) await file.flush(history);
   writeState(host.files, config.data, {
     ...state,
@@ -130,7 +130,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   ];
 }
 
-/** Returns this server's metadata node, preferring its recorded address to the configured one. */
+/** Returns this server's metadata node. An address saved in `state` overrides that in `config`. */
 export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
   const { host, port } = state.address ?? config;
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };

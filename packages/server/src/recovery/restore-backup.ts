@@ -18,7 +18,7 @@ export interface RestorePlan {
   /** The id of a newer backup in the same locations or on this server's disks, if any. */
   readonly newerBackup: string | null;
   readonly server: RestoringServer;
-  /** Restores the backup and returns the next steps. After a failure, plan and run it again. */
+  /** Restores the backup. Returns instructions for the operator. A retry needs a new plan. */
   run(): Promise<string[]>;
 }
 
@@ -33,7 +33,7 @@ export async function planRestore(
   choice: {
     readonly from?: readonly string[] | undefined;
     readonly id?: string | undefined;
-    /** The epoch of an earlier recovery, which the new epoch must exceed. */
+    /** Disaster recoveries are numbered. This restore must get a number above this one. */
     readonly aboveEpoch?: number | undefined;
   },
 ): Promise<RestorePlan> {

@@ -27,7 +27,7 @@ export interface RestoreSource {
   readonly servers: readonly HostPort[];
   /** When the backup's first snapshot began. Later changes may be lost. */
   readonly takenMs: number;
-  /** The epoch of an earlier recovery, which the new epoch must exceed. */
+  /** Disaster recoveries are numbered. This restore must get a number above this one. */
   readonly aboveEpoch?: number | undefined;
   /** Writes one snapshot of each Raft group into the empty directory. */
   readonly fill: (metadataDirectory: string) => Promise<void>;
@@ -39,7 +39,7 @@ export interface RestoringServer {
   readonly disks: readonly string[];
   /** True if the server has a metadata replica, probably newer, that the restore quarantines. */
   readonly hasReplica: boolean;
-  /** The servers that were probed and have no responsive metadata node, as HOST:PORT. */
+  /** The servers (HOST:PORT) that were probed to make sure that no metadata node still runs. */
   readonly asked: readonly string[];
 }
 
@@ -94,12 +94,12 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // If `server.json` was written before joining a cluster, prefer the name and zone on the disks.
+  // `kept` is the saved server state, but only if the server had already joined a cluster.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;
   if (kept !== null) requireSameServer(data, kept, clusterId, disk);
-  // Reject an empty disk path: it may be a missing mount, which startup would format.
+  // Reject a path without a formatted disk: it may be a missing mount, which startup would format.
   const empty = config.disks.find((path) => !disks.some((each) => each.path === resolve(path)));
   if (empty !== undefined)
     throw invalidArgument(`${empty} has no storage disk`, 'mount it, or leave it out of --disks');

@@ -11,8 +11,8 @@ import type { Settings } from './resolve-settings';
 /**
  * Checks the rules that involve several settings, so that a server fails before it writes anything.
  *
- * @throws StoreError INVALID_ARGUMENT for weak root credentials, two different erasure profiles, a
- *   port that is assigned twice, or HTTPS without a valid certificate
+ * @throws StoreError INVALID_ARGUMENT for weak root credentials, conflicting erasure coding
+ *   settings, a port that is assigned twice, or HTTPS without a valid certificate
  */
 export async function checkSettings(
   config: ServerConfig,

@@ -25,7 +25,7 @@ export async function explainSettings(configSources: ConfigSources, host: Host) 
   const resolved = await resolveSettings(sources, host.files, roles, server);
   if (server !== null) await checkSettings(server, resolved, host.files);
   const stored = server && storedSettings(server, host);
-  // Prefer these values, because `resolved` lacks the defaults that depend on the machine.
+  // These values take precedence below, as only they include the machine-dependent defaults.
   const topLevel: Record<string, unknown> = { ...server, ...stored };
   const active = resolved.all.filter(({ isActive }) => isActive);
   const settings = active.map(({ name, field, given, value }) => {

@@ -64,7 +64,7 @@ export interface Settings {
  * Finds and validates the value of each setting.
  *
  * @param server the top-level settings; null for a single-role node without a data directory
- * @throws StoreError INVALID_ARGUMENT that names the unknown, managed or invalid settings
+ * @throws StoreError INVALID_ARGUMENT naming the settings that are unknown, invalid or not settable
  */
 export async function resolveSettings(
   sources: ConfigSources,
@@ -110,7 +110,7 @@ export async function resolveSettings(
   return { all, warnings };
 }
 
-/** Returns a role's raw setting values by key, without the role's own defaults. */
+/** Returns a role's setting values by key, before its schema parses them and adds defaults. */
 export function inputsOf({ all }: Settings, role: NodeRole): Record<string, unknown> {
   const inputs = all.filter(({ section, input }) => section === role && input !== undefined);
   return Object.fromEntries(inputs.map(({ key, input }) => [key, input]));
@@ -159,8 +159,9 @@ function hasRolePrefix(schema: readonly SettingDefinition[], nameOrVariable: str
 }
 
 /**
- * True if an invalid value must not fail startup. For compatibility, that applies to metadata
- * settings without the `metadata.` prefix, which release 1.0 checked only on starting a replica.
+ * True if an invalid value must not fail startup: for a metadata setting given without its
+ * `metadata.` prefix. Release 1.0 validated those only on servers with a metadata replica, so
+ * rejecting them could stop other servers from starting after an upgrade.
  */
 function isTolerated({ section, key, given }: Setting): boolean {
   return section === 'metadata' && given?.name === key;
@@ -206,7 +207,7 @@ function whyIgnored(definition: SettingDefinition | undefined): string {
   return `the server derives it from the top-level setting ${source}`;
 }
 
-/** Warns of each setting given without a role prefix whose name exists in several roles. */
+/** Warns of each setting that lacks a prefix such as `gateway.` and so matches several roles. */
 function ambiguities(active: readonly Setting[]): SettingWarning[] {
   const unqualified = active.filter(({ key, given }) => given?.name === key && !isShared(key));
   return [...new Set(unqualified.map(({ key }) => key))].flatMap((setting) => {

@@ -19,8 +19,8 @@ export interface SettingDefinition {
 }
 
 /**
- * Each key is a role setting that a server derives from the top-level setting in the value. An
- * operator can set the role setting directly only for a standalone node (`azimuth ROLE`).
+ * Maps per-role settings, such as `storage.rpcPort`, to the top-level setting that a server derives
+ * them from. An operator can set them directly only for a standalone node (`azimuth ROLE`).
  */
 const MANAGED = {
   clusterId: 'join',
@@ -45,10 +45,10 @@ const MANAGED = {
   usedDiskPaths: 'disks',
 } satisfies Record<string, keyof ServerConfig>;
 
-/** Fields of the role schemas on which an operator's value would have no effect. */
+/** Settings that have no effect when an operator sets them. */
 const UNUSED = ['metadata.rootKey', 'storage.rootKey', 'storage.diskSharers'];
 
-/** The settings that a server computes for its roles (gateway, storage and so on). */
+/** Role settings, such as a gateway's, that a server derives from its own top-level settings. */
 export type ManagedSettings = Partial<Record<keyof typeof MANAGED, unknown>>;
 
 /** Returns all setting definitions. Imports the role packages lazily, as few commands need them. */
@@ -70,13 +70,13 @@ function define(section: NodeRole | null, schema: { shape: Record<string, z.ZodT
   });
 }
 
-/** For a setting of a role, such as `gateway`, the server-wide setting that sets it, if any. */
+/** Returns the server-wide setting from which a per-role setting takes its value, if any. */
 export function managedBy({ section, key }: SettingDefinition): string | undefined {
   const sources: Partial<Record<string, string>> = MANAGED;
   return section === null ? undefined : sources[key];
 }
 
-/** True for a setting that takes no role prefix, because both ends of a connection must agree. */
+/** True for a setting that cannot differ by node role, as both ends of a connection must agree. */
 export function isUniform({ key }: SettingDefinition): boolean {
   return key === 'bulkMode';
 }
@@ -85,7 +85,7 @@ export function isUnused({ name }: SettingDefinition): boolean {
   return UNUSED.includes(name);
 }
 
-/** True if an operator can set it. `isStaticNode` means a node configured by `nodeId`. */
+/** True if an operator can set it. A static node is one set up by hand with a fixed `nodeId`. */
 export function isSettable(setting: SettingDefinition, isStaticNode: boolean): boolean {
   if (isUnused(setting)) return false;
   return isStaticNode ? setting.section !== null || setting.key === 'roles' : !managedBy(setting);
@@ -97,9 +97,9 @@ export function isShared(key: string): boolean {
 }
 
 /**
- * Returns the per-service defaults that follow from top-level settings. Only a qualified name
- * (`gateway.httpPort`) overrides them. Plain `httpPort` stays ignored as in release 1.0, so that an
- * upgrade does not change a server's port.
+ * Returns the per-service defaults that follow from top-level settings such as `port`. To override
+ * one, an operator must write its full name (`gateway.httpPort`). Release 1.0 ignored the short
+ * name (`httpPort`), so honoring that now could change a server's port on upgrade.
  */
 export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<string, unknown> {
   return {

@@ -76,7 +76,7 @@ export class ConnectionQueue {
     this.#offer();
   }
 
-  /** Drops the connection being handed to the worker, because its descriptor did not arrive. */
+  /** Drops connection `id`, whose socket was sent to the worker process but never arrived. */
   abandon(id: number): void {
     if (this.#offered?.id !== id) return;
     this.accept(id);

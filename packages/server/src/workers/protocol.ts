@@ -19,7 +19,7 @@ export interface WorkerSpec {
   readonly identity: NodeIdentity;
   readonly history: History;
   readonly unresponsivePeers: readonly string[];
-  /** The secret from which MAC keys for shard requests derive. Set only for the role `storage`. */
+  /** Only for storage workers: the secret from which the keys that sign shard requests derive. */
   readonly sessionSecret?: SessionSecret;
 }
 
@@ -48,7 +48,7 @@ export interface WorkerCalls {
 }
 
 export interface MainCalls {
-  /** Opens the role's nth listening port, unless a sibling worker has. Returns the port number. */
+  /** Opens the worker's nth listening port, which its sibling workers share. Returns the port. */
   listen(nth: number, address: HostPort): Promise<number>;
   unlisten(nth: number): void;
   /** Acknowledges a connection handover. The worker may read the socket once this returns. */
@@ -62,7 +62,7 @@ export interface MainCalls {
   askAll(topic: string, message: unknown): Promise<unknown[]>;
 }
 
-/** The message that comes with the descriptor of a connection. */
+/** The message with which the main process passes a client's socket to a worker. */
 export interface Handover {
   readonly connectionId: number;
   readonly nth: number;
@@ -71,13 +71,13 @@ export interface Handover {
 }
 
 /**
- * Calls `pass` when this process learns of a new disaster recovery. With `isEachStep`, also calls
- * it whenever the known root Raft log position advances.
+ * Invokes the callback `pass` when this process learns of a new disaster recovery. With
+ * `isEachStep`, also invokes it whenever the Raft log position in `seen` advances.
  */
 export function followHistory(seen: LocalNodes['seen'], isEachStep: boolean, pass: () => void) {
   let epoch = seen.recoveryEpoch;
   return seen.listen(() => {
-    // Defer the callback: some fields of `seen` are updated only after this listener returns.
+    // Call `pass` in a microtask, because `seen` notifies listeners before it is fully updated.
     if (isEachStep || seen.recoveryEpoch !== epoch) queueMicrotask(pass);
     epoch = seen.recoveryEpoch;
   });

@@ -22,7 +22,7 @@ import type { Handover, Health, MainCalls, WorkerCalls, WorkerSpec } from './pro
 export function runWorker(): void {
   const send = process.send?.bind(process);
   if (send === undefined) throw invalidArgument('only `azimuth server` starts a worker');
-  // Ignore signals: a terminal sends them to all processes, but the roles must stop in order.
+  // A terminal signals all processes at once. Ignore that: the parent stops its workers in order.
   for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
   process.on('disconnect', () => process.exit(0));
   const worker = new HostedWorker((calls) =>

@@ -61,7 +61,7 @@ async function planGateways(context: ServerContext, node: NodeInWorkers) {
   const sources = node.sourcesOf(false);
   const settings = parseGatewayConfig(sources, context);
   const count = splitOf(context).gateway;
-  // The default memory for object bodies has a per-process cap, so compute it for one worker.
+  // The default is capped per process, so derive it from one worker's share of the memory.
   const defaultShareMin = defaultBodyMemoryBytes(
     context.process.usableMachine().memoryBytes / count,
   );

@@ -5,7 +5,7 @@ export const WORKERS_MAX = 256;
 const MIB = 1024 * 1024;
 /** The smallest default worker count. With fewer, IPC costs more than the extra core gains. */
 const WORKERS_MIN = 3;
-/** The largest default worker count. More would wait for the single metadata thread. */
+/** Cap on the default worker count. Beyond it, single-threaded metadata is the bottleneck. */
 const DEFAULT_WORKERS_MAX = 32;
 /** Memory budgeted for the main process and the metadata, curator and replication roles. */
 const BASE_BYTES = 1_024 * MIB;
@@ -19,8 +19,8 @@ export function defaultWorkerCount({ cores, memoryBytes }: Machine): number {
 }
 
 /**
- * Divides a machine's workers among the servers of a development cluster. If a production server
- * would use workers on this machine, each server gets at least two. Pure.
+ * Returns the worker processes per server when `serverCount` development servers share a machine.
+ * If a production server would be multi-process here, so are they: each gets at least two. Pure.
  */
 export function sharedWorkerCount(machine: Machine, serverCount: number): number {
   const count = defaultWorkerCount(machine);

@@ -2,13 +2,13 @@
 import type { SurveyedDisks } from '@azimuth/storage-node';
 
 const MIB = 1024 * 1024;
-/** The fraction of workers that own disks. Storage does a third of the work for large objects. */
+/** The fraction of workers that own disks: about storage's share of the work on large objects. */
 const DISK_WORKERS_SHARE = 1 / 3;
 
 export interface SharedLimit {
-  /** Each worker's minimum share of a server-wide limit. It caps the number of workers. */
+  /** The least that one worker needs, so there can be at most `limit / shareMin` workers. */
   readonly shareMin: number;
-  /** Each worker's minimum part of a limit left at its default, which is raised to provide it. */
+  /** If the limit is not configured, its default is raised to give each worker at least this. */
   readonly defaultShareMin?: number;
 }
 
@@ -36,10 +36,11 @@ export function splitWorkers(workers: number, diskCount: number, hasGateway: boo
 }
 
 /**
- * Returns the number of workers that the limits allow, and each worker's share of the limits.
+ * Splits server-wide limits evenly among workers. Returns each worker's share and the worker count,
+ * which is below `wanted` if a share would otherwise be too small.
  *
  * @param settings the limit values, including defaults; absent or 0 for no limit
- * @param given the names of the settings that the operator has set
+ * @param given the limits that the operator has set. Others may be raised to fit `wanted` workers.
  */
 export function divideLimits<Name extends string>(
   wanted: number,
@@ -60,7 +61,7 @@ export function divideLimits<Name extends string>(
   return { count, shares: Object.fromEntries(shares) };
 }
 
-/** Selects one worker's disk settings from the main process's survey of all disks. */
+/** Narrows a server's disk settings to the disks of worker number `index` out of `count`. */
 export function diskSettingsOfWorker(
   { diskPaths, diskSharers, usedDiskPaths }: SurveyedDisks,
   { index, count, isReopened }: { index: number; count: number; isReopened: boolean },
@@ -68,7 +69,7 @@ export function diskSettingsOfWorker(
   return {
     diskPaths: disksOfWorker(diskPaths, index, count),
     diskSharers,
-    // On a restart, mark all disks as used, so that an unmounted one is not formatted as new.
+    // On a restart, treat all disks as formatted, so that an unmounted one is not taken for new.
     usedDiskPaths: isReopened ? diskPaths : usedDiskPaths,
   };
 }

@@ -99,7 +99,10 @@ export class WorkerPool implements NodeEndpoints {
     else best.connections.add(connection);
   }
 
-  /** Why a worker fails the health check `what`, or null. One running gateway worker is enough. */
+  /**
+   * Returns why a worker fails the health check `what`, or null. Gateway workers that are not
+   * running are ignored, as long as one runs.
+   */
   #notReadyReason(what: 'whyNotReady' | 'whyNotActive'): string | null {
     const running = this.workers.filter(({ isRunning }) => isRunning);
     const needed = this.#options.role === 'gateway' && running.length > 0 ? running : this.workers;
@@ -125,7 +128,7 @@ export class WorkerPool implements NodeEndpoints {
       onUnavailable: () => {
         if (role === 'metadata') local.unresponsivePeers.clear();
         if (!worker.isRunning) this.registry.retire(worker);
-        // Any gateway worker can take over a queued connection. Other roles wait for a restart.
+        // Gateway workers are interchangeable, so give this one's waiting connections to others.
         if (role === 'gateway')
           for (const each of worker.connections.takeBack()) this.dispatch(each);
       },
@@ -143,7 +146,7 @@ export class WorkerPool implements NodeEndpoints {
     return {
       listen: (nth, address) => getOrAdd(this.#ports, nth, () => this.#listen(nth, address)).port,
       unlisten: (nth) => {
-        // Workers share the port, so keep it open when one unlistens because it failed to start.
+        // All workers share the port, so close it only at shutdown, not when one of them fails.
         if (this.#isClosing) this.#ports.get(nth)?.server.close();
       },
       noteHistory(history, markIndex) {
@@ -181,7 +184,7 @@ export class WorkerPool implements NodeEndpoints {
     return { server, port: systemNetwork.listen(server, address) };
   }
 
-  /** Relays the known Raft log position and peer health to workers. Returns a stop function. */
+  /** Sends workers the newest Raft position seen and peer health. Returns a stop function. */
   #share(): () => void {
     const { role, local } = this.#options;
     const isMetadata = role === 'metadata';

@@ -164,8 +164,8 @@ export class Worker implements Channel<WorkerCalls> {
         // Ignore the health of a starting worker, which does not know its disks yet.
         if (this.isRunning) this.health = health;
         this.#unresponsiveMs = 0;
-        // IPC is ordered, so a socket sent to the worker before this health call and still not
-        // accepted was lost. Node drops it when the worker is out of file descriptors.
+        // The worker has not accepted socket `stuckId`, sent before this health call. IPC is
+        // ordered, so the socket was lost, as happens when the worker is out of file descriptors.
         if (stuckId !== null) this.connections.abandon(stuckId);
       };
       if (!isPolling) process.call('health').then(onHealth, () => undefined);
@@ -178,7 +178,8 @@ export class Worker implements Channel<WorkerCalls> {
         this.isRunning && this.health?.whyNotReady === null
           ? untilBeatMs(clock)
           : POLL_UNTIL_READY_MS;
-      // Round up, so that slightly short pauses do not delay hang detection by a whole poll.
+      // `poll` adds up the pauses to time out a hung worker. Round them up, or the sum could fall
+      // just short of the timeout and delay detection by one poll.
       cancel = clock.schedule(pauseMs, () => poll(Math.ceil(pauseMs / 100) * 100));
     };
     schedule();

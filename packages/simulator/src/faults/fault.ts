@@ -63,7 +63,7 @@ export async function withFault<Target extends Deployment>(
   end();
 }
 
-/** Picks the running servers of one scope: a server, a zone, all other zones or a region. */
+/** Picks running servers at random: one server, one zone, all zones but one, or a whole region. */
 export function pickVictims({ deployment }: Run, random: Random): readonly Server[] {
   const { servers } = pick(random, deployment.regions);
   if (servers.length === 0) return [];

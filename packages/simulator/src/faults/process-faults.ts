@@ -7,7 +7,7 @@ import { checkAvailability } from '../workload';
 import { actionOf, pickVictims, withFault } from './fault';
 import type { Fault, Heal } from './fault';
 
-/** Stops `victims` with `end`. Returns functions that restart them, unless removed by then. */
+/** Stops `victims` with `end`. Each returned function restarts one, if still in its region. */
 export async function takeDown(
   victims: readonly Server[],
   end: (server: Server) => Promise<void>,

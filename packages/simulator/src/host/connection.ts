@@ -127,12 +127,12 @@ export class Connection<Message> {
     this.#after(outbound.nextDelayMs(), () => this.#retry(shakeHands, SYN_BACKOFF));
   }
 
-  /** Offers the connection to the process. `accept` returns null to reset it. */
+  /** Queues the connection for the server. The callback returns a handler, or null to reset it. */
   accept(accept: () => ConnectionHandler<Message> | null): void {
     this.#enqueue({ kind: 'accept', accept }, this.#route.inbound.nextDelayMs());
   }
 
-  /** Fails this end, and tells the peer nothing. */
+  /** Raises a socket error on the local end of the connection, without notifying the peer. */
   fail(syscall: string, code: string, delayMs = 0): void {
     this.#unsent = null;
     if (this.#table.delete(this)) this.#enqueue({ kind: 'error', syscall, code }, delayMs);
@@ -156,7 +156,7 @@ export class Connection<Message> {
     this.#release();
     this.#unsent = null;
     this.reportImpairment();
-    // Simulate the peer's retransmission of in-flight data, by which it learns of the reboot.
+    // The peer would retransmit undelivered data, and get a reset once this machine is back up.
     if (this.#inbox.length > 0 && this.#peer !== null) this.#peer.#transmit({ kind: 'probe' });
   }
 

@@ -20,7 +20,6 @@ export class EventQueue<Entry extends Timed> {
     heap[at] = entry;
   }
 
-  /** Removes the earliest entry; undefined when there is none. */
   pop(): Entry | undefined {
     const heap = this.#heap;
     const first = heap[0];

@@ -28,7 +28,7 @@ export interface World {
 export class Machine {
   readonly address: string;
   readonly files: MachineFiles;
-  /** The error of the wall clock. */
+  /** How far this machine's wall clock is ahead of the true time. */
   wallOffsetMs = 0;
   readonly #world: World;
   readonly #random: Random;
@@ -52,7 +52,7 @@ export class Machine {
     const tcp = fabric.attach(process, this.address);
     const host: Host = {
       clock: process.clock,
-      // Use one global byte source for ids: two 32-bit generators could overlap and repeat an id.
+      // All processes share one source of `bytes`: separately seeded ones could repeat an id.
       random: { ...seededRandom(nextSeed(this.#random)), bytes: secureBytes },
       process: this.#viewOf(process),
       files,

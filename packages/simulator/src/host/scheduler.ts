@@ -34,7 +34,7 @@ export class Scheduler {
   eventCount = 0;
   /** A hash over the time and the process of every event so far. */
   traceHash = 0;
-  /** The process whose event ran last; null for an event of the environment. */
+  /** The process whose event ran last; null if that event belonged to no process. */
   current: SimulatedProcess | null = null;
   readonly #queue = new EventQueue<Event>();
   #sequence = 0;
@@ -131,7 +131,7 @@ export class SimulatedProcess {
   readonly clock: Clock;
   /** While true, opening a file or a socket fails with EMFILE. */
   isOutOfDescriptors = false;
-  /** Called when a stall begins. The TCP stack of the process sets it. */
+  /** Tells the process's TCP stack that the process has been frozen, as by SIGSTOP. */
   onStall: (() => void) | undefined;
   #isAlive = true;
   /** The events that became due during a stall; null while the process runs. */
@@ -148,7 +148,7 @@ export class SimulatedProcess {
     this.clock = {
       wallMs: () => Math.floor(EPOCH_MS + scheduler.nowMs + wallOffsetMs()),
       monotonicMs,
-      // Computation takes no virtual time.
+      // Computation takes no virtual time, so all elapsed time counts as idle.
       idleMs: monotonicMs,
       schedule: (delayMs, callback) => {
         const afterMs = delayMs >= 1 && delayMs <= TIMER_MS_MAX ? delayMs : 1;

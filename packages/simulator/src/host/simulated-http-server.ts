@@ -37,7 +37,7 @@ export class SimulatedHttpServer extends Server {
     super({ ...options, ServerResponse: Response as typeof ServerResponse });
     this.#process = process;
     this.#states = states;
-    // Keep a single `connection` listener: the gateway takes the first and calls it directly.
+    // Wrap Node's `connection` listener rather than add one: the gateway calls only the first.
     const [parse] = this.listeners('connection') as ((socket: Socket) => void)[];
     this.removeAllListeners('connection').on('connection', (socket: Socket) => {
       this.#track(socket);

@@ -92,7 +92,7 @@ export class SimulatedSocket extends Duplex implements ConnectionHandler<Segment
     return this;
   }
 
-  /** Fails the socket after two lost probes in a row. For speed, probes are rarer than in TCP. */
+  /** Simulates TCP keepalive, with fewer probes for speed: two lost in a row fail the socket. */
   setKeepAlive(isEnabled: boolean, idleMs = 0): this {
     const scheduleProbe = (wasLost: boolean): void => {
       const delayMs = KEEP_ALIVE_PROBING_MS + (wasLost ? 0 : idleMs);

@@ -14,7 +14,7 @@ export type BucketName = 'plain' | 'versioned' | 'locked' | 'limited' | 'mirrore
 export interface Listing extends Period {
   readonly prefix: string;
   readonly hasVersions: boolean;
-  /** The object keys at the page boundaries of this listing. */
+  /** The object keys at which a page ended, so their versions may be split across two pages. */
   readonly splitKeys: readonly string[];
   readonly entries: readonly ListedVersion[];
 }
@@ -69,7 +69,7 @@ export class BucketModel {
     return other?.buckets.find(({ name }) => name === this.name);
   }
 
-  /** Suspends client requests, and allows the bucket to be missing. Returns the resume function. */
+  /** Pauses clients and tolerates NoSuchBucket errors, until the returned function is called. */
   suspend(): () => void {
     this.suspendedUntilMs = Infinity;
     return () => {
@@ -99,7 +99,7 @@ export class BucketModel {
     );
   }
 
-  /** Records that a key has no versions left. Keeps only the last `PURGED_KEYS_MAX` such keys. */
+  /** Notes that a key has no versions left. Forgets the oldest such keys over `PURGED_KEYS_MAX`. */
   markPurged(key: KeyModel): void {
     if (this.liveKeys.delete(key)) this.#purged.push(key);
     for (const { name } of this.#purged.splice(0, this.#purged.length - PURGED_KEYS_MAX)) {
@@ -121,7 +121,7 @@ export class BucketModel {
     }
     for (const key of this.keys.values()) {
       if (!key.name.startsWith(prefix)) continue;
-      // The versions of a key can span pages, which are not read atomically.
+      // Pages are not read atomically, so skip a key that spans pages and changed meanwhile.
       if (hasVersions && splitKeys.includes(key.name) && !this.#isStable(key, listing)) continue;
       const seen = (byKey.get(key.name) ?? []).map((entry) => observationOf(entry, hasVersions));
       key.observe({ kind: hasVersions ? 'list' : 'read' }, seen, listing);

@@ -1,8 +1,8 @@
 import { createCipheriv, hash } from 'node:crypto';
 
 /**
- * The name of an object body: `SEED-SIZE`, followed by `-SERIAL` for a copy. The bytes derive from
- * the name, so the model stores no bodies.
+ * The name of an object body: `SEED-SIZE`, from which its bytes are generated, so the model stores
+ * no bodies. A copy appends `-SERIAL`, a number that tells it apart from the original.
  */
 export type Content = string;
 

@@ -19,7 +19,9 @@ export function findDivergence(
   const hasRolledBack = source.home.model.regions.some((each) => each.rolledBackAtMs > -Infinity);
   for (const key of source.liveKeys) {
     if (key.isRetired || key.mayBeUnreadable) continue;
-    // A rolled-back region does not get its own lost versions back, so do not expect them there.
+    // `isOwed`: the mirror bucket must have this version. Replication never returns versions to the
+    // region that wrote them, even if a restore lost them there. So after a restore, if a key is
+    // unpredictable or written by both regions, expect only the versions `known` to the source.
     const isOwed = ({ versionId }: ListedVersion): boolean =>
       !hasRolledBack || (key.role !== 'shared' && key.isPredictable) || key.known.has(versionId);
     const expected = (here.get(key.name) ?? []).filter(isOwed).map(describe);

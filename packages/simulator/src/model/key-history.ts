@@ -18,7 +18,7 @@ export interface Operation {
   output: KeyOutput | null;
 }
 
-/** Bounds the time and memory of one linearizability check. */
+/** The number of search states after which a linearizability check gives up. */
 const CONFIGURATIONS_MAX = 100_000;
 
 /** The history of operations on one key. Repeated identical queries are merged to keep it small. */
@@ -26,7 +26,7 @@ export class KeyHistory {
   readonly mutations = new Set<Operation>();
   readonly #isVersioned: boolean;
   readonly #queries = new Set<Operation>();
-  /** For each read and result since the last mutation, its latest duplicate; null if seen once. */
+  /** The latest repeat of each identical read since the last write; null if not yet repeated. */
   readonly #repetitions = new Map<string, Operation | null>();
 
   constructor(isVersioned: boolean) {
@@ -41,7 +41,6 @@ export class KeyHistory {
     return operation;
   }
 
-  /** Records the outcome of a mutation. */
   settle(operation: Operation, output: KeyOutput, toMs: number): void {
     Object.assign(operation, { output, toMs });
     this.#repetitions.clear();

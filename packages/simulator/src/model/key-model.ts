@@ -62,7 +62,7 @@ export class KeyModel {
   /** Records that a mutation is sent now. Returns the function that records its outcome. */
   begin(input: KeyInput): (outcome: Outcome) => void {
     const { model } = this.bucket.home;
-    // Without its delete marker, lifecycle may expire the key again, which is not modelled.
+    // Removing a delete marker revives the object. The model cannot predict if it expires again.
     if (this.#mayExpire && input.kind === 'delete-version' && this.known.get(input.id)?.isMarker)
       this.isPredictable = false;
     const operation = this.history.begin(input, model.now());
@@ -79,7 +79,8 @@ export class KeyModel {
   }
 
   observe(query: Query, versions: readonly Observation[], period: Period): void {
-    // Both regions write a shared key, and replicas arrive at any time. Check only local versions.
+    // The other region also writes a `shared` key, and its versions can arrive at any time. So
+    // record only reads by version id, of versions that this region's clients have already seen.
     if (this.role === 'shared' && !this.known.has(query.id ?? '')) return;
     this.history.observe(query, { result: 'ok', versions }, period);
     this.#learn(versions);
@@ -109,7 +110,7 @@ export class KeyModel {
     const later = history.mutationsIn({ ...to, toMs: Infinity });
     if (later.length === 0) return;
     if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
-    // A write in flight at the restore's target time may count as earlier, and be restored too.
+    // The restore may include writes in flight during its target period `to`, so extend that.
     const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
     const isCertain =
       isComplete &&

@@ -22,7 +22,7 @@ export interface Lock {
 
 export const UNLOCKED: Lock = { retention: null, hasLegalHold: false };
 
-/** What a response reveals of a version. It says nothing about the absent fields. */
+/** What a response reveals of an object version. An absent field is unknown. */
 export interface Observation {
   readonly id?: string;
   readonly isMarker?: boolean;
@@ -59,7 +59,7 @@ export type KeyInput =
   | VersionChange
   | Query
   | { readonly kind: 'delete'; readonly ifEtag?: string | undefined }
-  /** A lifecycle expiration: adds a delete marker, or deletes the oldest version. */
+  /** Lifecycle expiry: adds a delete marker over a live object, else drops the oldest version. */
   | { readonly kind: 'expire'; readonly dueWallMs: number }
   /** `snapshot` saves the key's versions under `label`. The other two revert to that state. */
   | { readonly kind: 'snapshot' | 'restore' | 'rewind'; readonly label: number };
@@ -76,7 +76,7 @@ export interface KeyCall {
   readonly input: KeyInput;
   /** The call's sequence number among all operations on the same object key. */
   readonly serial: number;
-  /** The latest time, free of simulated clock skew, at which the call can have taken effect. */
+  /** The latest time at which the call can have taken effect, by the simulator's true clock. */
   readonly latestWallMs: number;
 }
 
@@ -159,7 +159,7 @@ function selectedBy(state: State, { kind, id }: Query): readonly Version[] {
   return state.versions.filter((each) => (id ? each.id === id : each === currentOf(state)));
 }
 
-/** V-4, V-6: makes an object current, or deletes the current one. */
+/** Models a PUT of `object` (V-4) or, if it is absent, a DELETE without a version id (V-6). */
 function push(state: State, serial: number, object?: Omit<Version, 'id' | 'serial'>): State {
   const { content = null, etag = null, lock = UNLOCKED } = object ?? {};
   const version = { serial, id: null, content, etag, lock };
@@ -214,7 +214,7 @@ function forbids({ retention, hasLegalHold }: Lock, input: VersionChange, wallMs
   return mode !== retention.mode || untilWallMs < retention.untilWallMs;
 }
 
-/** One lifecycle step (L-15, O-24): adds a marker, or deletes the oldest version if unlocked. */
+/** Lifecycle (L-15, O-24): adds a delete marker, or else drops the oldest version if unlocked. */
 function expire(state: State, { serial, latestWallMs }: KeyCall): State {
   if (currentOf(state) !== undefined) return push(state, serial);
   const oldest = state.versions.at(-1);
@@ -237,7 +237,7 @@ function revert(state: State, input: Extract<KeyInput, { label: number }>, seria
   return push(next, serial, then && { ...then, lock: UNLOCKED });
 }
 
-/** Records a response's version ids and ETags in the state. Undefined if they are unexpected. */
+/** Adds a response's version ids and ETags to `state`. Returns undefined on a mismatch. */
 function observe(state: State, expected: readonly Version[], output: KeyOutput | null): Next {
   if (output?.versions === undefined) return state;
   if (output.versions.length !== expected.length) return undefined;

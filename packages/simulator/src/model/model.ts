@@ -13,9 +13,9 @@ export type RegionMode = 'active' | 'passive' | 'unknown';
 export interface Rollback {
   /** Everything that was acknowledged before this time must survive. */
   readonly fromMs: number;
-  /** The rollback must undo every write that was sent after this time. Default: now. */
+  /** No write sent after this time may survive the restore or recovery. Default: now. */
   readonly toMs?: number;
-  /** True when shards of the restored objects may be garbage collected, so reads may fail. */
+  /** True if the metadata rollback may revive objects whose shards are gone, so reads may fail. */
   readonly mayLackShards?: boolean;
 }
 
@@ -23,11 +23,11 @@ export interface Rollback {
 const TICK_MS = 1e-6;
 /** How far the clock of a healthy server may be from the true time. */
 const CLOCK_ERROR_MS = 250;
-/** If most clocks jump by up to this, cluster time follows at once (docs/operations/clocks.md). */
+/** The largest jump of most servers' clocks that the cluster accepts at once as the true time. */
 const CLOCK_TOLERANCE_MS = 60_000;
-/** If most clocks jump by more than `CLOCK_TOLERANCE_MS`, cluster time follows after this long. */
+/** How long the cluster distrusts a jump of most servers' clocks beyond `CLOCK_TOLERANCE_MS`. */
 const CLOCK_HOLD_MS = 3_600_000;
-/** A bucket rollback that ended up to this long before a backup may run again after its restore. */
+/** A bucket rewind that ended within this time before a backup may rerun if that is restored. */
 const REWIND_REPEAT_MS = 60_000;
 
 /** What the clients know of one region. */
@@ -117,7 +117,7 @@ export class Model {
     return this.#serial;
   }
 
-  /** Converts a past time of the run, or Infinity for now, to the true wall time. */
+  /** Converts a past monotonic time, or Infinity for now, to wall time without simulated skew. */
   wallMsAt(atMs: number): number {
     const { clock } = this.run;
     return clock.wallMs() - Math.max(0, clock.monotonicMs() - atMs);
@@ -142,7 +142,7 @@ export class Model {
     }
   }
 
-  /** Tells the model of a restore or forced recovery. The region's servers must all be stopped. */
+  /** Records that a stopped region's data is reverted to a moment between `fromMs` and `toMs`. */
   rollBack(region: Region, { fromMs, toMs = this.now(), mayLackShards = false }: Rollback): void {
     this.check();
     const home = this.of(region);
@@ -178,7 +178,7 @@ export class Model {
         key.rewind(to, during, outcome === 'done');
         key.isPredictable &&= hasTrueDates;
       }
-      // Reverting this bucket replicates to the other region, so stop predicting its keys.
+      // The changes replicate to `mirror` in the other region, whose keys become unpredictable.
       for (const key of mirror?.keys.values() ?? []) key.isPredictable = false;
     };
   }

@@ -2,7 +2,7 @@ import type { Run } from '../action';
 import type { Server } from '../deployment';
 import { PLAINTEXT_MARK } from './content';
 
-/** Searches all files of a server for bytes of a body. Every body is encrypted (E-1). */
+/** Fails the run if any file of a server contains unencrypted object data (E-1). */
 export function checkNoPlaintext(run: Run, server: Server): void {
   const directories = [server.dataDirectory, server.scratchDirectory, ...server.diskPaths];
   for (const file of directories.flatMap((directory) => server.filesBelow(directory))) {

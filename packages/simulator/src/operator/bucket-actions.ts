@@ -77,12 +77,12 @@ async function deleteBucket(admin: RegionAdmin, bucket: string): Promise<boolean
   return isDeleted;
 }
 
-/** Makes the input of an operation. `bucket` is one that the clients use. */
+/** An input generator for each admin operation. `bucket` is one of the workload's buckets. */
 type Inputs = {
   readonly [Name in OperationName]?: (bucket: string, random: Random) => InputOf<Name>;
 };
 
-/** Declares an action that calls a random operation of `inputs`. None may affect S3 clients. */
+/** Declares an action that calls one of `inputs` at random. They must not affect S3 clients. */
 export function oneOf(name: string, weight: number, inputs: Inputs) {
   const operations = Object.keys(inputs) as OperationName[];
   return task({

@@ -1,4 +1,4 @@
-/** Checks that `status` never says healthy while an invariant is broken. */
+/** Checks the health that `azimuth status` reports against the simulated cluster's true state. */
 import { RECOVERY_MS } from '../disruptions';
 import { Model } from '../model/model';
 import { probe } from '../workload';
@@ -24,7 +24,7 @@ export async function readStatus(admin: RegionAdmin): Promise<Status | undefined
     disks.some(({ intent }) => intent !== null && intent !== 'drained'),
   );
   admin.lastError = [level, ...problems.map((each) => `${each.reason}; ${each.advice}`)].join('\n');
-  // Skip a single-server cluster, which stays healthy when it is isolated.
+  // "Healthy" must mean that no server is down, except that a sole server may be isolated.
   if (level !== 'healthy' || status.storage.length === 1) return status;
   for (const { cause, effect, servers, fromMs } of run.disruptions.during(region)) {
     // Ignore servers that never joined: the cluster cannot know that they are down.
@@ -79,7 +79,7 @@ async function unprotectedBlobs(admin: RegionAdmin): Promise<ReadonlyMap<string,
     const shards = census.get(blobId) ?? [];
     const countOutside = (zone: string | null): number =>
       new Set(shards.flatMap((each) => (each.server.zone === zone ? [] : each.shardIndex))).size;
-    // After the operator has accepted data loss, a healthy cluster may have unreadable blobs.
+    // A blob may have fewer than k shards in total once the operator has accepted data loss.
     if (hasLostData && countOutside(null) < k) continue;
     const zones = claimsZone && onlyZone === null ? status.zones : [];
     if (countOutside(null) >= k + m && zones.every(({ zone }) => countOutside(zone) >= k)) continue;

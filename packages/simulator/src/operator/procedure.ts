@@ -25,7 +25,7 @@ export function task(declared: Task): Action {
   };
 }
 
-/** Declares an operator action. One runs per region; others wait up to `QUEUE_MS`, then give up. */
+/** Declares an operator action that runs one at a time per region. Skipped after a long wait. */
 export function procedure(declared: Task): Action {
   return task({
     ...declared,

@@ -98,8 +98,8 @@ async function restore(admin: RegionAdmin, backup: Backup, random: Random): Prom
   const gone = backup.disks.filter((disk) => !present.includes(disk.id));
   const zoneCount = (disks: Backup['disks']) =>
     new Set(disks.map(({ server }) => server.zone)).size;
-  // Known defect (docs/simulation.md): if too many disks were replaced since the backup, the
-  // restored cluster considers their data lost. Tolerate that for keys written before the restore.
+  // Known defect (docs/simulation.md): if disks were replaced since the backup in two zones, or in
+  // the only zone, the restored cluster considers their data lost. Tolerate failed reads then.
   const missesMovedShards = zoneCount(gone) >= Math.min(2, zoneCount(backup.disks));
   if (missesMovedShards) run.cover('known defect: restore-misses-moved-shards');
   await loseMetadata(admin, first, random, async () => {
@@ -132,14 +132,14 @@ const RECOVER = procedure({
       const { run, region } = admin;
       const survivor = pick(random, region.servers);
       const fromMs = admin.nowMs;
-      // Let followers catch up. After a recent fault, TCP's backoff can make that take longer.
+      // Let Raft followers catch up. Wait longer after a recent fault, as TCP may be backing off.
       await run.clock.sleep(
         admin.isCalmSince(fromMs - RECOVERY_MS) ? FOLLOWER_LAG_MS : RECOVERY_MS,
       );
       const groups = (await admin.query('GetStatus', {}))?.raftGroups;
       const isOwn = (nodeId: string): boolean => nodeId.startsWith(`${survivor.name}-`);
       if (groups?.every(({ voters }) => voters.some(isOwn)) !== true) return;
-      // Kill `survivor` before the others, so that it lags and recovering from it loses writes.
+      // Recovery will use the replica on `survivor`. Stop it early, so that it misses some writes.
       const end = run.disruptions.begin('lagging survivor', 'impaired', [survivor]);
       await survivor.kill();
       await admin.pause(pick(random, [0, 2_000, 20_000]));
@@ -155,8 +155,8 @@ const RECOVER = procedure({
 });
 
 /**
- * Kills all servers, and calls `rescue` to recover the metadata on `first`. Each other server
- * restarts, at random, untouched, with its metadata wiped, or with its data directory wiped.
+ * Kills all servers, and calls `rescue` to recover the metadata on `first`. Before each other
+ * server restarts, it randomly loses nothing, its metadata, or its whole data directory.
  */
 async function loseMetadata(
   admin: RegionAdmin,

@@ -32,11 +32,11 @@ export class RegionAdmin {
   readonly region: Region;
   /** True while the operator runs an exclusive action, such as a restore, in this region. */
   isBusy = false;
-  /** Set when `azimuth status` reports that shard deletion is paused, as after a recovery. */
+  /** Set once `azimuth status` shows shard deletion paused, as it must after disaster recovery. */
   hasSeenHold = false;
   /** True while the last `status` showed a disk that is leaving and not yet drained. */
   isDraining = false;
-  /** The fenced disks and removed servers for which a new one has been added. */
+  /** The fenced disks and removed servers that the operator has already replaced. */
   readonly replaced = new Set<string>();
   readonly removedServers: Server[] = [];
   lastError = '';
@@ -116,7 +116,7 @@ export class RegionAdmin {
     return isDone;
   }
 
-  /** Repeats an idempotent change until it is acknowledged. */
+  /** Retries an idempotent admin call. On timeout, records a violation and returns false. */
   ensure<Name extends OperationName>(name: Name, input: InputOf<Name>): Promise<boolean> {
     return this.eventually(`${name} succeeds`, () => this.change(name, input));
   }
@@ -200,7 +200,7 @@ export class RegionAdmin {
     return this.faultsSince(fromMs).length === 0;
   }
 
-  /** True when bits were flipped, which nobody may have noticed yet. */
+  /** True if the simulation has injected data corruption into this region at any time. */
   get mayBeCorrupt(): boolean {
     return this.run.disruptions.during(this.region, 0, this.nowMs).some(isCorruption);
   }

@@ -21,7 +21,7 @@ export function untilHealthy(admin: RegionAdmin): Promise<boolean> {
   );
 }
 
-/** Checks liveness: a cluster in three zones must come to survive the loss of one. */
+/** Checks that a cluster with three zones eventually reports that it can lose any one of them. */
 export async function untilSpread(admin: RegionAdmin): Promise<void> {
   if (new Set(admin.region.servers.map(({ zone }) => zone)).size < 3) return;
   await admin.eventually('a cluster in three zones survives one', async () => {
@@ -44,7 +44,7 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
   if (status === undefined) return false;
   const removed = admin.removedServers.map(({ name }) => name);
   const verdict = admin.lastError;
-  // Spawning `azimuth status` is expensive, so do it only when it may print advice to act on.
+  // Ignore advice that says to wait for the rebuild, as long as shards are still moving.
   const isDue = ({ line }: Advice) =>
     status.slots.moving === 0 || !line.includes('wait for the rebuild');
   if (
@@ -64,10 +64,10 @@ export async function followStatus(admin: RegionAdmin): Promise<boolean> {
 async function follow(admin: RegionAdmin, status: Status, { args, line }: Advice): Promise<void> {
   const { run } = admin;
   const command = nounAndVerb(args);
-  // Run `clock accept` only after all faults have ended, or it might accept an injected clock jump.
+  // `clock accept` declares a clock jump correct, so wait until all injected faults have ended.
   if (command === 'clock accept' && !(run.ending.aborted && admin.isCalmSince(admin.nowMs))) return;
   const target = line.endsWith('in that region') ? admin.peer : admin;
-  // Drop `--wait`: the operator polls `status` instead, which may have more advice meanwhile.
+  // Do not block: `azimuth status` may recommend further commands while this one takes effect.
   const unblocked = args.filter((each) => each !== '--wait');
   const { exitCode } = await target.command(target.nextServer(), ...unblocked);
   if (exitCode === 0) run.cover(`advice ${command}`);
@@ -101,7 +101,7 @@ async function swapDisk(admin: RegionAdmin, status: Status, idPrefix: string): P
     } else if (isDrained) {
       await whileStopped(admin, `remove ${path}`, [server], async () => {
         server.removeDisk(path);
-        // A server that stopped before learning of the drain would expect this disk at startup.
+        // The server may not know yet that the disk was drained, and refuse to start without it.
         await admin.command(server, 'server', 'declare-lost', path);
       });
     }

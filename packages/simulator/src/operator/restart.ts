@@ -39,8 +39,8 @@ export async function replaceDirectories(
 }
 
 /**
- * Replaces a directory that a server refuses because its identity file is corrupt, as `status` and
- * the server advise. The cluster must repair the corruption of any other file by itself.
+ * Wipes each disk or data directory that a server refuses because its identity file is corrupt, as
+ * an operator would. The cluster must repair the corruption of any other file by itself.
  */
 export async function replaceUnusable(admin: RegionAdmin, status?: Status): Promise<void> {
   const { corruptFiles } = admin.run.disruptions;

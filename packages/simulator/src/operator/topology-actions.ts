@@ -35,7 +35,7 @@ const ADD_SERVER = procedure({
     if (isRedundant && !run.disruptions.allows('impaired', neighbours)) return;
     const server = region.addServer(zone);
     admin.note(`adds ${server.name}`);
-    // A cluster that grows into three zones has its redundancy only when the data has moved.
+    // With under three zones, count all servers as damaged until the data has been spread out.
     const endGrowth = run.disruptions.begin('growth', 'damaged', isRedundant ? [] : region.servers);
     const endJoin = run.disruptions.begin('join', 'impaired', [server]);
     server.start();

@@ -4,7 +4,7 @@ import type { TimedOutcome } from './worker';
 
 const TIMELINE_TAIL = 40;
 const SHOWN_STEPS_MAX = 40;
-/** Matches the timeline lines that help explain a failure, however early they are. */
+/** Matches the timeline lines that a failure report shows in addition to the last few. */
 const STORY = /^\S+ (fault|operator|phase) /;
 
 /** One line about a run. */

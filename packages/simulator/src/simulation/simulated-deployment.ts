@@ -7,7 +7,7 @@ import { SimulatedServer } from './simulated-server';
 
 const CLIENT_ADDRESS = '10.0.0.1';
 const MIB = 1024 * 1024;
-/** Small buffer pools: they are cheap to allocate, and even small objects cause backpressure. */
+/** Buffer pools are kept small to allocate quickly, and to test backpressure with small objects. */
 const SMALL_ARENAS = {
   bodyMemoryBytes: 16 * MIB,
   arenaBytes: 16 * MIB,
@@ -73,7 +73,8 @@ class SimulatedRegion implements Region {
   addServer(zone: string): Server {
     const join = this.servers.map(({ machine }) => machine.address);
     const added = this.#provision(zone, { ...this.servers[0]?.settings, join });
-    // Update all join lists, or a wiped first server would bootstrap a second cluster.
+    // Add the new server to everyone's `join` setting. The first server's may be empty, so after
+    // losing its disks it would bootstrap a second cluster.
     for (const server of this.servers.filter((each) => each !== added))
       server.settings = { ...server.settings, join: [...join, simulated(added).machine.address] };
     return added;

@@ -19,7 +19,7 @@ export interface ServerSpec {
 const RESTART_DELAY_MS = 2_000;
 /** The shutdown timeout, the same as a real server's. */
 const STOP_TIMEOUT_MS = 60_000;
-/** Maps environment variables to the server settings that supply their values. */
+/** The environment of CLI commands run on a server: each variable and the setting it copies. */
 const VARIABLES = {
   AZIMUTH_NAME: 'name',
   AZIMUTH_ZONE: 'zone',
@@ -31,7 +31,7 @@ const VARIABLES = {
   AZIMUTH_SECRET_KEY: 'secretKey',
 };
 
-/** `runServer` on a simulated machine, under a supervisor. */
+/** Runs the real server code (`runServer`) on a simulated machine. */
 export class SimulatedServer implements Server {
   readonly name: string;
   readonly zone: string;
@@ -181,7 +181,7 @@ export class SimulatedServer implements Server {
     }));
   }
 
-  /** Resolves after the process exits, in a scheduler event that does not belong to it. */
+  /** Resolves after the process exits, through a scheduler event that its crash cannot cancel. */
   #exitOf(process: SimulatedProcess): Promise<void> {
     const { scheduler } = this.#world;
     return new Promise((resolve) => process.onExit(() => scheduler.at(scheduler.nowMs, resolve)));

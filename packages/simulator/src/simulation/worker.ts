@@ -12,7 +12,6 @@ export interface TimedOutcome extends Outcome {
   readonly cpuMs: number;
 }
 
-/** The argument that makes the simulator's program a worker. */
 export const WORKER_FLAG = '--worker';
 /** Real time after which a simulation counts as hung in a loop, and is killed. */
 const HANG_MS = 20 * 60_000;
@@ -62,7 +61,7 @@ export class Worker {
 
 /** The child side of a {@link Worker}: simulates each plan that it receives. */
 export function serveWorker(): void {
-  // Compile the hashes' WebAssembly up front: it takes real time, but simulations use virtual time.
+  // Compile xxHash's WebAssembly first: a simulation in virtual time cannot wait for real work.
   const warm = BodyDigests.open(['XXHASH64', 'XXHASH3', 'XXHASH128']);
   process.on('disconnect', () => process.exit(0));
   process.on('message', (plan: Plan) => {

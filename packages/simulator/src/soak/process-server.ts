@@ -10,7 +10,7 @@ import type { CommandResult, InspectedFile, Region, Server, Settings } from '../
 import { filesBelow, processesOfGroup, signal } from './operating-system';
 
 export const LOOPBACK = '127.0.0.1';
-/** The six ports of `azimuth server`, and one for HTTPS. */
+/** The ports to reserve for each server: six that it always has, and one for HTTPS. */
 export const PORTS_PER_SERVER = 7;
 const ADMIN_PORT_OFFSET = 4;
 const HTTPS_PORT_OFFSET = 6;

@@ -23,7 +23,7 @@ import { renderTrend, sampleOf } from './resource-trend';
 import type { Sample } from './resource-trend';
 
 const SAMPLE_INTERVAL_MS = 5_000;
-/** How often the soak draws a new subset of actions, so that it covers all of them. */
+/** How often the soak test picks a new random mix of faults and operations to run. */
 const PERIOD_MS = 10_000;
 /** Faults are on and off for this long in turn, so processes live long enough to reveal leaks. */
 const FAULT_WINDOW_MS = 5 * 60_000;
@@ -56,7 +56,7 @@ export interface SoakOptions {
   readonly seed: number;
   readonly durationMs: number;
   readonly regionCount: number;
-  /** True disrupts one zone at a time. False adds multi-zone faults, restores and recoveries. */
+  /** True to disrupt only one zone at a time, which the cluster promises to survive. */
   readonly staysWithinPromise: boolean;
   /** The path of the `azimuth` script. */
   readonly program: string;

@@ -7,7 +7,7 @@ import type { Client } from './client';
 import type { CopySource } from './writes';
 
 export const KIB = 1_024;
-/** Body sizes at which the storage layout changes, such as from replicated to erasure-coded. */
+/** Body sizes at which the storage layout changes. A repeated size is picked more often. */
 const BOUNDARIES_KIB = [8, 8, 8, 64, 128, 128, 256, 512, 768, 1_024];
 /** Byte offsets to try around a boundary size. Encryption adds a 16-byte tag to each chunk. */
 const BOUNDARY_OFFSETS = [-33, -32, -17, -16, -15, -1, 0, 0, 1];
@@ -54,8 +54,8 @@ export function choosePut(client: Client, key: KeyModel, sizeBytes = chooseSize(
 export function chooseRetention(client: Client, { bucket }: KeyModel): Retention {
   const { clock, canWaitHours } = client.run;
   const mode = client.pick(['GOVERNANCE', 'COMPLIANCE'] as const);
-  // If two regions disagree on a retention, replication keeps the later date and the stricter mode
-  // (O-25). So in a replicated bucket, a long GOVERNANCE retention could become COMPLIANCE.
+  // The final cleanup can bypass GOVERNANCE, so that retention may be long. But not in a replicated
+  // bucket, where a conflict between regions can turn it into COMPLIANCE (O-25).
   const canBeBypassed = mode === 'GOVERNANCE' && bucket.mirror === undefined;
   const longSeconds = canBeBypassed ? [300, 86_400] : [canWaitHours ? 600 : 15];
   const seconds = 2 + client.random.below(client.pick([10, ...longSeconds]));
@@ -67,7 +67,7 @@ export function newKey(client: Client, bucket: BucketModel, role: KeyRole = 'onc
 }
 
 function chooseEncryption(client: Client, bucket: BucketModel): Encryption {
-  // Mirrored buckets use SSE-S3, because the other modes replicate only over HTTPS.
+  // Only SSE-S3 objects replicate over plain HTTP, which simulated servers use.
   if (bucket.name === 'mirrored' || client.chance(0.6)) return 'SSE-S3';
   return client.pick(['SSE-C', 'SSE-C', 'SSE-KMS', 'SSE-KMS', 'DSSE-KMS']);
 }

@@ -39,7 +39,7 @@ export async function purge(client: Client, bucket: BucketModel, prefix: string)
   if (!(await abortUploads(client, bucket, prefix))) return false;
   const entries = await list(client, bucket, { prefix });
   if (entries === null) return false;
-  // Delete one version per key and batch: concurrent deletes slow the linearizability check.
+  // Delete a key's versions in separate requests: concurrency slows the linearizability check.
   const stacks = [...groupBy(entries, ({ key }) => key).values()];
   while (stacks.some(({ length }) => length > 0)) {
     const layer = stacks.flatMap((stack) => stack.pop() ?? []);

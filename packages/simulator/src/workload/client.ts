@@ -46,7 +46,7 @@ export type Failure = 'rejected' | 'unknown';
 
 /**
  * How a client behaves. `slow` pauses within bodies, and `vanishing` disconnects in mid-request.
- * `probing` tries each gateway once, and lets its caller judge a failure.
+ * `probing` tries each gateway once and then gives up, instead of retrying.
  */
 export type Behavior = 'normal' | 'slow' | 'vanishing' | 'probing';
 
@@ -55,7 +55,7 @@ const TRANSIENT_CODES = ['RequestTimeTooSkewed', 'RequestTimeout', 'IncompleteBo
 const SLOW_CHUNKS = 6;
 const PAUSE_MS_MAX = 4_000;
 
-/** An S3 client that uses any gateway, and checks the availability that it gets. */
+/** A simulated S3 client. It reports failures and delays that break the availability guarantee. */
 export class Client {
   readonly run: Run;
   readonly random: Random;
@@ -84,7 +84,7 @@ export class Client {
     return chance(this.random, probability);
   }
 
-  /** Sends a request. Retries unless injected faults excuse a failure. Returns null on failure. */
+  /** Sends a request, retrying on gateways that should be available. Returns null on failure. */
   async send(request: Request): Promise<Response | null> {
     const [fromMs, starvedMs] = [this.model.now(), this.#starvationFromNow()];
     const started = request.bucket.home.region.servers.filter(({ isStarted }) => isStarted);
@@ -101,8 +101,8 @@ export class Client {
   }
 
   /**
-   * Waits out the time for which requests may fail after a fault, then tries one gateway per
-   * healthy zone. Earlier retries could fail legitimately, so they would reveal no bug.
+   * Retries a failed request at one gateway per healthy zone. First waits out the outage that is
+   * allowed after a fault, since a failure during that time would reveal no bug.
    */
   async #retry(
     request: Request,
@@ -138,14 +138,14 @@ export class Client {
     }
   }
 
-  /** Starts measuring time spent waiting for a CPU, which availability deadlines exclude. */
+  /** Returns a function that gives the ms lost to CPU starvation since this call. */
   #starvationFromNow(): () => number {
     const totalMs = (): number => this.run.deployment.starvedMs?.() ?? 0;
     const beforeMs = totalMs();
     return () => totalMs() - beforeMs;
   }
 
-  /** True if the gateway must serve this request, provided that no fault is being injected. */
+  /** True if the gateway must serve this request, sent at `fromMs`, unless a fault is injected. */
   #isOwed(request: Request, gateway: Server, fromMs: number): boolean {
     const { bucket } = request;
     if (readsLostData(request)) return false;
@@ -188,7 +188,7 @@ export class Client {
       run.cover(`client: ${request.method} ${result.code || 'ok'}`);
       return result;
     }
-    // One line for each client keeps the timeline of an outage readable.
+    // Log only a client's first failure, and none if it disconnects on purpose (`vanishing`).
     if (this.lastFailure === '' && this.#behavior !== 'vanishing') run.note('client', describe());
     this.lastFailure = describe();
     run.cover(`client: ${kind} ${result}`);
@@ -200,7 +200,7 @@ export class Client {
     const { code, status, fromMs } = response;
     if (code === '' && isFenced(request, fromMs))
       this.run.violate('safety', 'a passive region refuses writes', describe());
-    // The simulation may have removed the bucket for a while. HEAD reports that as a bare 404.
+    // The simulated operator may remove a bucket while it is suspended. HEAD then gets a bare 404.
     if (['NoSuchBucket', '404'].includes(code) && bucket.suspendedUntilMs > fromMs)
       return 'rejected';
     if (code === '' || expected.includes(code)) return response;

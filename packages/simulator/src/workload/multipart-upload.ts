@@ -43,7 +43,7 @@ export class MultipartUpload {
     if (created?.code !== '') return;
     this.#uploadId = textOf(created.body.toString(), 'UploadId');
     if (client.chance(0.4)) {
-      // A part that is replaced or left out must not show in the object, or leak (M-3, M-7).
+      // Send an extra part, later replaced or omitted, to test that it is discarded (M-3, M-7).
       const body = bytesOf(`0-${client.pick([100, 20_000, 140_000])}`);
       await this.#sendPart(client.pick([1, 9]), { body });
     }

@@ -52,7 +52,7 @@ export function customerKeyHeaders(
   };
 }
 
-/** Pins the source of a copy, so that its bytes are known whatever other clients do. */
+/** Names a copy's source by version id and ETag, so concurrent writes cannot change its bytes. */
 export function copySourceHeaders(key: KeyModel, { id, etag = '' }: KnownVersion): Headers {
   return {
     'x-amz-copy-source': `/${key.bucket.name}/${encodeKey(key.name)}?versionId=${encodeValue(id)}`,

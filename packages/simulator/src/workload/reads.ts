@@ -98,7 +98,7 @@ export async function list(
   const hasVersions = request.operation === 'ListObjectVersions';
   const period = { fromMs, toMs: client.model.now() };
   bucket.observe({ prefix: request.prefix, hasVersions, splitKeys, entries, ...period });
-  // The model ignores a key whose versions span pages, so list each such key again on its own.
+  // The consistency check may skip a key whose versions span pages, so list it again on its own.
   for (const prefix of hasVersions && options.limit === undefined ? splitKeys : [])
     if ((await list(client, bucket, { prefix })) === null) return null;
   return entries;

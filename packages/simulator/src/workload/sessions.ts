@@ -9,7 +9,7 @@ import type { Behavior } from './client';
 import { LIFECYCLE_BUCKETS } from './setup';
 import * as task from './tasks';
 
-/** A kind of client. It uses one bucket for some seconds, so that its requests overlap faults. */
+/** A kind of simulated client, which runs its tasks against one bucket for some seconds. */
 interface Session {
   readonly name: string;
   readonly weight: number;
@@ -18,7 +18,7 @@ interface Session {
   readonly buckets?: readonly BucketName[];
   readonly behavior?: Behavior;
   readonly iterationsMax?: number;
-  /** The longest time between the starts of two iterations. Default: random per session. */
+  /** The longest time between the starts of a session's tasks. Default: chosen at random. */
   readonly gapMsMax?: number;
 }
 

@@ -68,7 +68,7 @@ export const deleteVersion: Task = async (client, bucket) => {
 export const deleteBatch: Task = (client, bucket) => {
   const keys = new Set(Array.from({ length: 4 }, () => chooseMutableKey(client, bucket)));
   const targets = [...keys].map((key) => {
-    // Deletes by version id are not replicated, so they would make the regions differ.
+    // The 'mirrored' bucket must match across regions, but deletes by version id do not replicate.
     const byId = bucket.name !== 'mirrored' && client.chance(0.5);
     return { key: key.name, versionId: byId ? chooseVersion(client, key)?.id : undefined };
   });

@@ -1,4 +1,4 @@
-/** Region-wide checks: probes that the operator can run at any time, and the final verification. */
+/** Correctness checks of a whole region, both during a simulation run and at its end. */
 import { mapLimited, required, seededRandom } from '@azimuth/common';
 import type { Random } from '@azimuth/common';
 
@@ -134,7 +134,10 @@ async function poll({ clock }: Run, limitMs: number, check: () => Promise<Proble
   }
 }
 
-/** Triggers lifecycle, and repairs replication if the destination lost a server or recent data. */
+/**
+ * Puts the bucket's lifecycle rules again, to trigger a run. Also repairs its replication if the
+ * destination region lost a server or recent data.
+ */
 async function resumeBackgroundWork(client: Client, bucket: BucketModel): Promise<void> {
   if (hasExpiringKeys(bucket)) await putLifecycle(client, bucket);
   if (bucket.mirror === undefined) return;
@@ -188,7 +191,8 @@ async function readBack(client: Client, bucket: BucketModel): Promise<Problem> {
     const key = bucket.keys.get(name) ?? bucket.mirror?.keys.get(name);
     return key === undefined || isDeleteMarker ? [] : [{ key, id }];
   });
-  // Listings go unchecked for keys that both regions write, so also read all their known versions.
+  // If both regions write a key, nothing checks that its listing is complete. So also read every
+  // version of it that the clients have seen.
   for (const key of bucket.liveKeys)
     if (key.role === 'shared') versions.push(...[...key.known.keys()].map((id) => ({ key, id })));
   const problems = await mapLimited(versions, READS_IN_PARALLEL, async ({ key, id }) => {

@@ -4,7 +4,7 @@ import type { Run } from '../action';
 import { logUniform } from '../choice';
 
 const WAIT_MS_MAX = 2_000;
-/** The delay range from a write to the fault: from its first packet to its replication. */
+/** Least and greatest delay between sending a write and injecting the fault meant to hit it. */
 const DELAY_MS = [1, 20] as const;
 
 /** Times faults to hit writes in flight, which a fault at a random time rarely does. */

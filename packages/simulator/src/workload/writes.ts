@@ -62,7 +62,7 @@ function deletionOf({ kind }: KeyInput, markerId: string): Outcome {
   return { result: 'ok', versions: markerId === '' ? [] : [{ id: markerId, isMarker: true }] };
 }
 
-/** Sends a mutation, and records each attempt in the model. Returns true if acknowledged. */
+/** Sends a write or delete, adding each attempt to the key's history. True if acknowledged. */
 async function mutate(
   client: Client,
   key: KeyModel,
@@ -117,7 +117,9 @@ export function changeVersion(
   change: VersionChange,
 ): Promise<boolean> {
   const caller = change.kind === 'hold' ? {} : chooseCaller(client, key, change.bypass);
-  // The test user `clerk` may not bypass governance, so it is denied even if there is no lock.
+  // AccessDenied normally tells the model that the version is locked (`REFUSED`). The user `clerk`
+  // lacks the bypass permission and is denied regardless, so that only means no effect
+  // (`rejected`).
   const denial = caller.principal === 'clerk' ? 'rejected' : REFUSED;
   const errors: Errors = { AccessDenied: denial, NoSuchVersion: MISSING, NoSuchKey: MISSING };
   const versionId = change.id;
@@ -145,7 +147,10 @@ export function changeVersion(
   });
 }
 
-/** Picks a caller who, only if `bypass`, both asks and is allowed to override GOVERNANCE (O-12). */
+/**
+ * Picks a request's user and headers. Overriding GOVERNANCE retention takes both a permission and
+ * `x-amz-bypass-governance-retention` (O-12). The result has both only if `bypass` is true.
+ */
 function chooseCaller(
   client: Client,
   { bucket }: KeyModel,
@@ -156,7 +161,7 @@ function chooseCaller(
   return { principal: client.pick(['writer', 'root']), headers: bypass ? BYPASS : {} };
 }
 
-/** Sends DeleteObjects, which bypasses GOVERNANCE. Returns true when it has deleted all targets. */
+/** Sends DeleteObjects, overriding GOVERNANCE retention. True if all targets were deleted. */
 export async function deleteObjects(
   client: Client,
   bucket: BucketModel,

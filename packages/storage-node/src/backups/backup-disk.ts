@@ -15,10 +15,7 @@ const FREE_SHARE_MIN = 0.05;
 /** The space of a disk. `freeBytes` is what shards can still take. */
 type MeasureSpace = () => Promise<FreeSpace>;
 
-/**
- * The backups on one disk. They are plain files beside the segments, so no job takes them for
- * orphans, and they can be read without an index or a running node.
- */
+/** The backups on one disk. They are plain files, so they are readable without a running node. */
 export class BackupDisk {
   readonly files: DirectoryStore;
   readonly #diskId: string;

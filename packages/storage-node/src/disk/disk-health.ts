@@ -6,8 +6,8 @@ import type { Disk } from './disk';
 
 export const FENCED_MARKER_PATH = 'fenced';
 /**
- * A disk that filled up becomes writable after this many maintenance rounds in a row with free
- * space. It must not flap: each return triggers a comparison of its shards with other disks.
+ * A full disk becomes writable again after this many checks in a row find free space. This avoids
+ * flapping: each reopening triggers a comparison of its shards with other disks.
  */
 export const ROUNDS_BEFORE_REOPENING = 10;
 const EXHAUSTED = 'the process has run out of file descriptors or memory';

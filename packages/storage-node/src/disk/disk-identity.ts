@@ -116,7 +116,7 @@ export async function requireMounted(disk: Disk, diskId: DiskId): Promise<void> 
 
 /**
  * A disk that checks {@link requireMounted} before it creates a directory or a top-level file.
- * Other files are too many to check, and their directories vanish with the mount anyway.
+ * Files in subdirectories need no check: without the mount, their parent does not exist.
  */
 export class MountedDisk extends Disk {
   readonly #diskId: DiskId;

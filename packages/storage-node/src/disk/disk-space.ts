@@ -18,19 +18,19 @@ export interface DiskSpaceOptions {
 }
 
 /**
- * Measure the free space again after this many reserved bytes, or this share of the free space.
- * Other disks may write to the same file system.
+ * Free space is measured again once writes have claimed `bytes`, or the fraction `share` of the
+ * last measurement. Counting our own writes is not enough: others may use the same file system.
  */
 const RECHECK_AFTER = { bytes: 64 * 1024 * 1024, share: 1 / 32 };
 /**
- * A disk refuses new shards below `lowSpaceBytes` of free space. These are the fractions of that
- * reserve that compaction must leave free, and that the shard index needs in order to reopen.
+ * Free space thresholds, as fractions of `lowSpaceBytes` (below which new shards are refused): what
+ * compaction must leave free, and what the shard index database needs in order to open.
  */
 const KEPT_SHARE = { byCompaction: 1 / 4, forIndex: 1 / 8 };
 /**
- * Deletes write tombstones, so they are throttled when compaction has space for fewer than
- * `ofSegment` segments. That threshold is capped at `ofReserve` × `lowSpaceBytes`, so that a
- * filling disk refuses new shards before it throttles deletes.
+ * A delete needs space for its tombstone, so deletes are throttled when compaction has room for
+ * fewer than `ofSegment` segments. That threshold is capped at `ofReserve` × `lowSpaceBytes`, so
+ * that a filling disk refuses new shards before it throttles deletes.
  */
 const CRITICAL_SHARE = { ofSegment: 2, ofReserve: 5 / 8 };
 
@@ -67,8 +67,8 @@ export class DiskSpace {
   }
 
   /**
-   * Bytes that compaction may write. Because compaction frees space, it may exceed `capacityBytes`
-   * and use most of the `lowSpaceBytes` reserve. The rest is kept for deletes and the index.
+   * Bytes that compaction may write. As it frees space, it may exceed the disk's configured
+   * capacity and use most of the free space reserve, leaving some for deletes and the index.
    */
   get spareBytes(): number {
     return this.#freeInFileSystem() - this.#options.lowSpaceBytes * KEPT_SHARE.byCompaction;
@@ -121,7 +121,7 @@ export class DiskSpace {
     };
   }
 
-  /** Claims disk space for compaction, out of `spareBytes`. @throws StoreError DISK_FULL. */
+  /** Claims space for compaction, even on a nearly full disk. @throws StoreError DISK_FULL */
   async takeSpare(sizeBytes: number): Promise<void> {
     if (this.#isStale()) await this.measure();
     const { spareBytes } = this;
@@ -141,9 +141,8 @@ export class DiskSpace {
   }
 
   #freeInFileSystem(): number {
-    // Bytes written since the last measurement stay subtracted until the next one, even if their
-    // shard was deleted meanwhile. So this estimate can be too low. That is the better error: a
-    // client retries an early refusal on another disk, but a late refusal is a failed write.
+    // This ignores space freed since the last measurement, so it can be too low. That is the safe
+    // side: a shard refused up front goes to another disk, but ENOSPC midway fails the write.
     return this.#measured.freeBytes - Math.max(this.#reservedBytes, this.#reservedSinceMeasure);
   }
 

@@ -13,7 +13,8 @@ const AMPLE_SPACE_FACTOR = 32;
 const STEP_BYTES = 1024 * 1024;
 
 /**
- * Runs a compaction `copy` with `sizeBytes` reserved. `copy` must call `take` before each write.
+ * Runs a compaction `copy` with `sizeBytes` of disk space reserved. Before each write, `copy` must
+ * call `take`, which frees that many reserved bytes for it.
  *
  * When space is short, a placeholder file claims the space before the copy starts. Otherwise, disks
  * that share a file system could fill it with partial copies that none can finish or delete.

@@ -17,7 +17,7 @@ export class IndexTotals {
   /** The number of shards in each placement group, by `pgId`. */
   readonly shardCounts = new Map<number, number>();
   readonly groupBytes = new Map<number, number>();
-  /** Live bytes by segment number. Single-shard segments are summed per directory (`runOf`). */
+  /** Live bytes by segment number. Single-shard segment files in one directory share one entry. */
   readonly liveBytes = new Map<number, number>();
   shardCount = 0;
   /** The total size of all single-shard segments. */

@@ -10,7 +10,7 @@ export interface DigestQuery {
   readonly shardIndex: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Soft limit on the shards hashed. Blobs created in the same millisecond are never split up. */
+  /** Most shards to hash. Exceeded only to include all blobs of the last millisecond covered. */
   readonly limit: number;
 }
 

@@ -33,7 +33,7 @@ export type IndexChange =
   | { readonly kind: 'delete'; readonly location: ShardLocation }
   /** `remove` queues a dead shard's file for unlinking; `removed` says the unlink is durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
-  /** Deletes a corrupt entry. It leaves a harmless stale key in the per-placement-group listing. */
+  /** Removes a shard whose index entry is corrupt, but not from its placement group's listing. */
   | { readonly kind: 'deleteEntry'; readonly id: ShardId }
   /** Records a deletion: the shard's records with a lower sequence number are dead. */
   | { readonly kind: 'putTombstone'; readonly id: ShardId; readonly sequence: number }
@@ -41,7 +41,7 @@ export type IndexChange =
   | { readonly kind: 'putFinding'; readonly id: ShardId; readonly value: Buffer }
   | { readonly kind: 'deleteFinding'; readonly id: ShardId };
 
-/** What the index has for one shard. `tombstone` is the sequence number of its deletion. */
+/** A shard's index entries: its location, and the sequence number of its deletion, if any. */
 export interface KnownShard {
   readonly location: ShardLocation | null;
   readonly tombstone: number | null;
@@ -100,7 +100,7 @@ export class ShardIndex {
     try {
       const database = await backend.open().catch(async (error: unknown) => {
         if (isLockedError(error) || isResourceExhaustion(error)) throw error;
-        // Do not destroy the index: it is intact, and a new one would need even more space.
+        // A full disk is not corruption, so keep the index. A rebuild would need even more space.
         if (isOutOfSpace(error)) throw new StoreError('DISK_FULL', { store: 'shard index' }, error);
         await backend.destroy();
         return backend.open();
@@ -131,7 +131,7 @@ export class ShardIndex {
     }
   }
 
-  /** Reads many shards at once. @throws StoreError SHARD_CORRUPT, STATE_CORRUPT */
+  /** Looks up many shards' index entries. @throws StoreError SHARD_CORRUPT, STATE_CORRUPT */
   async lookUp(ids: readonly ShardId[]): Promise<KnownShard[]> {
     const { shard, tombstone } = KEY_SPACES;
     const keys = ids.flatMap((id) => [shardKey(shard, id), shardKey(tombstone, id)]);

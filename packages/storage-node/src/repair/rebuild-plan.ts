@@ -39,7 +39,10 @@ export function directly(terms: readonly RebuildTerm[]): RebuildStream[] {
   return terms.map((term) => ({ kind: 'shard', term }));
 }
 
-/** Lists the shards and coefficients for `helper` to combine. Its own shards get `node: null`. */
+/**
+ * Lists the shards that the node `helper` must multiply by their coefficients and add up, as its
+ * part of an erasure code rebuild. `node: null` marks a shard on `helper` itself.
+ */
 export function termsFor(helper: SumNode, terms: readonly RebuildTerm[]): readonly ShardSumTerm[] {
   return terms.map(({ coefficient, shardIndex, diskId, node }) => ({
     coefficient,

@@ -75,8 +75,8 @@ interface Rebuild {
  * P1 Every page is verified where it is read and where it arrives.
  * P2 If a helper fails, the rebuild reads the shards of its sum one by one. A rebuild fails only if
  *    a source itself cannot be read; the result names that source.
- * P3 A shard is stored only if every byte arrived. A helper may compute a wrong sum with a correct
- *    checksum; random pages that are decoded again without helpers detect this.
+ * P3 A shard is stored only if every byte arrived. Checksums cannot reveal a helper that computes a
+ *    wrong sum, so randomly sampled pages are decoded again without helpers, and compared.
  */
 export class ShardRebuilder {
   readonly #options: ShardRebuilderOptions;
@@ -146,7 +146,7 @@ export class ShardRebuilder {
       await upload.finish();
     } catch (error) {
       await upload.abort();
-      // Another writer has stored the shard in the meantime. The caller verifies the stored shard.
+      // SHARD_EXISTS is no failure: another writer was faster, and the caller verifies its shard.
       if (!hasCode(error, 'SHARD_EXISTS')) throw error;
     }
   }
@@ -167,7 +167,10 @@ export class ShardRebuilder {
     return codec.memory.subarray(base, base + lengthBytes);
   }
 
-  /** Reads a range of all inputs. If a peer fails to combine shards for us, fetches each (P2). */
+  /**
+   * Reads a range of each rebuild input: a shard, or a linear combination of shards computed by a
+   * peer. If that peer fails, reads its shards individually instead (P2).
+   */
   async #readStreams(rebuild: Rebuild, offsetBytes: number, lengthBytes: number): Promise<void> {
     const range = { blobId: rebuild.request.id.blobId, offsetBytes, lengthBytes };
     for (;;) {
@@ -224,8 +227,8 @@ export class ShardRebuilder {
   }
 
   /**
-   * Picks one random page per `crossCheckEveryBytes` rebuilt, to decode again locally in case
-   * another node miscalculated its contribution (P3). Returns its offset, or null if none is due.
+   * Picks one random page per `crossCheckEveryBytes` rebuilt, to decode again locally in case a
+   * remote node combined its source shards wrongly (P3). Returns its offset; null if none is due.
    */
   #chooseCrossCheck(shardSizeBytes: number): number | null {
     const { crossCheckEveryBytes, random } = this.#options;

@@ -36,7 +36,7 @@ export interface ReadContext {
   readonly purpose: RepairTraffic['purpose'];
 }
 
-/** Reads ranges of shards, from this node and from others, and verifies every page. */
+/** Reads and verifies ranges of the local and remote shards from which a shard is rebuilt. */
 export class TermReader {
   readonly #options: TermReaderOptions;
 

@@ -13,9 +13,8 @@ export interface Finding {
 export const FINDINGS_MAX = 10_000;
 
 /**
- * The corrupt shards found by the scrubber, readers and recovery. A finding stays until its shard
- * is rewritten or deleted. Findings are persisted in the index, because after a restart only a full
- * scrub would find them again.
+ * The shards known to be corrupt on a disk. Each stays listed until it is rewritten or deleted. The
+ * list is saved in the index, or after a restart only a full scrub would find them again.
  */
 export class Findings {
   readonly #index: ShardIndex;

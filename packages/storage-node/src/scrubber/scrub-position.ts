@@ -11,7 +11,7 @@ const positionSchema = z.object({
   startedMs: z.number(),
   /** The scrub has finished all segments up to this one. */
   lastSegment: z.number(),
-  /** Total size of the finished segments. */
+  /** Total size of the segment files that the scrub is done with. */
   passedBytes: z.number(),
   scrubbedBytes: z.number(),
   /** Segments that could not be read. A scrub with skipped segments is not complete. */

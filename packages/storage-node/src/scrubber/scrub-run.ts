@@ -38,7 +38,7 @@ export class ScrubRun {
   readonly #limits: ScrubLimits;
   readonly #startedMs: number;
   #bytesPerMs = 0;
-  /** The earliest time at which the rate limit allows the next read. */
+  /** When the rate limit has caught up with the bytes read so far, and allows the next read. */
   #paidUntilMs: number;
   #current: ScrubSegment | null = null;
   #currentBytes = 0;

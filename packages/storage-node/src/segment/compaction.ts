@@ -34,7 +34,7 @@ export interface CompactionAccess {
   exclusive<T>(id: ShardId, task: () => Promise<T>): Promise<T>;
   readonly index: Pick<ShardIndex, 'get' | 'getTombstone' | 'newestSequence' | 'sync'>;
   apply(changes: readonly IndexChange[]): Promise<void>;
-  /** Adds a record that the index had lost. The caller must hold the shard's lock. */
+  /** Re-indexes a record that is on disk but missing from the index. Needs the shard's lock. */
   restore(location: ShardLocation): Promise<void>;
   reportCorrupt(location: ShardLocation, problem: string): Promise<void>;
   /** Removes the files of deleted shards durably. Returns false when one could not be removed. */
@@ -42,8 +42,8 @@ export interface CompactionAccess {
 }
 
 /**
- * A segment is compacted when its fraction of live bytes is below a threshold. The threshold is
- * `liveRatio` until the disk is `fill` full, and then rises linearly to the values in `FULL`.
+ * A segment is compacted when its fraction of live bytes is below `liveRatio`. That threshold rises
+ * linearly from `LOW_FILL` to `FULL` with the used fraction of the disk (`fill`).
  */
 const LOW_FILL = { fill: 0.8, liveRatio: 0.5 };
 const FULL = { fill: 0.95, liveRatio: 0.95 };
@@ -68,7 +68,8 @@ export function copyBytesOf(
  * Returns the best segment to compact, or null if none both needs it and fits the free space.
  *
  * @param segments ascending by number
- * @param canDropTombstones false while a corrupt or undeletable file may still hold deleted shards
+ * @param canDropTombstones false while a corrupt or undeletable file may still hold deleted shards,
+ *   which could reappear without their tombstones
  */
 export function chooseSegment(
   segments: readonly Segment[],
@@ -97,7 +98,8 @@ export function chooseSegment(
     if (ratio < worstRatio) [worst, worstRatio] = [segment, ratio];
   }
   if (worst !== null) return worst;
-  // If tombstones pile up, compact the oldest segment: its records block dropping them (C2).
+  // A tombstone must stay while an earlier segment has older records, which it may be hiding (C2).
+  // So if tombstones pile up, compact the oldest segment.
   const oldest = segments.find(({ kind }) => kind === 'shared');
   if (canDropTombstones && pressure > 0 && oldest !== undefined && oldest === sealed[0]) {
     const tombstoneBytes = sumOf(sealed.map((each) => each.tombstoneBytes));
@@ -139,7 +141,7 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   );
   if (outcomes.includes('corrupt')) return 0;
   await directorySync.run();
-  // Copy tombstones last: if a shard fails to copy, the retry would copy them a second time.
+  // Copy tombstones after the shards, so retrying a failed shard copy duplicates no tombstone.
   const tombstones = content.entries.filter(({ kind }) => kind === 'tombstone');
   const hasLeftovers = !(await access.settle());
   const fates = await mapLimited(tombstones, COPIES_AT_A_TIME, (entry) =>
@@ -149,7 +151,8 @@ export async function compactSegment(access: CompactionAccess, segment: Segment)
   const freedBytes = segment.sizeBytes;
   await table.remove(segment);
   table.settle(segment.number);
-  // Keep the tombstones indexed until the segment is gone, or its deleted shards would look live.
+  // Only now drop obsolete (`dead`) tombstones from the index. While the segment file existed, its
+  // deleted shards would have looked live without them.
   const dropped = tombstones.filter((_, at) => fates[at] === 'dead');
   await mapLimited(dropped, COPIES_AT_A_TIME, (entry) => forgetTombstone(access, entry));
   return freedBytes;

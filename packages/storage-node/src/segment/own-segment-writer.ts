@@ -28,7 +28,7 @@ import type { SegmentName } from './segment-table';
 export const WRITE_BYTES = 1024 * 1024;
 /** Unwritten bytes at which the sender must wait: one buffer fills while another is written. */
 export const UNWRITTEN_BYTES_MAX = 2 * WRITE_BYTES;
-/** A final piece up to this size uses the page cache, which is cheaper than a direct write. */
+/** A shard's last write uses the page cache up to this size, as direct I/O would cost more. */
 const COPIED_REST_BYTES_MAX = 16 * 1024;
 
 /**
@@ -127,14 +127,14 @@ export class OwnSegmentWriter {
     await this.#writing;
   }
 
-  /** Declares that the bytes so far are the whole shard. Only `commit` or `discard` may follow. */
+  /** Ends the shard here, short of its announced size. Only `commit` or `discard` may follow. */
   shorten(attributes: ShardAttributes): void {
     this.#head = { ...this.#head, attributes };
     this.#header = encodeRecordHeader(this.#head, this.#binding, SEGMENT_HEADER_BYTES);
     this.#isShortened = true;
   }
 
-  /** Writes the remaining bytes and makes the shard and its file name durable. */
+  /** Writes the remaining bytes and the page checksum `table`, then makes the file durable. */
   async commit(table: Buffer, sequence: number): Promise<Appended> {
     const { shardSizeBytes } = this.#head.attributes;
     const tableChecksum = crc32c(table);
@@ -154,8 +154,8 @@ export class OwnSegmentWriter {
     }
     await syncOrFence(this.#context, this.#file);
     await this.#directorySync.run();
-    // Write the footer after the sync, so that a footer always describes a durable record. If a
-    // power cut removes the footer, the next startup reads the record itself.
+    // Write the segment's footer after the sync, so that it never describes a shard that is not
+    // durable. If a power cut loses the footer, the next startup scans the segment instead.
     try {
       await this.#writePiece(encodeFooter([entry], this.#binding, recordsEndBytes));
     } catch (error) {

@@ -13,7 +13,7 @@ interface Parts {
   readonly directorySync: GroupSync;
 }
 
-/** Groups the segment files that hold a single shard into directories, by file number range. */
+/** The directories for single-shard segment files. Each holds one range of file numbers. */
 export class RunDirectories {
   readonly #parts: Parts;
   #newest: { readonly run: number; readonly names: Promise<GroupSync> } | null = null;
@@ -22,7 +22,7 @@ export class RunDirectories {
     this.#parts = parts;
   }
 
-  /** Durably creates the directory for a new segment. Returns that directory's batched fsync. */
+  /** Durably creates a new segment's directory. Returns a handle for batching fsyncs of it. */
   prepare(segment: number): Promise<GroupSync> {
     const run = runOf(segment);
     if (this.#newest?.run !== run) {
@@ -32,7 +32,7 @@ export class RunDirectories {
     return this.#newest.names;
   }
 
-  /** Syncs one directory of single-shard segments. @throws StoreError DISK_FENCED · OVERLOADED */
+  /** Fsyncs the segment directory numbered `run`. @throws StoreError DISK_FENCED · OVERLOADED */
   async sync(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     try {
@@ -43,7 +43,7 @@ export class RunDirectories {
     }
   }
 
-  /** Removes an empty directory of single-shard segments, unless new ones may still go into it. */
+  /** Removes the segment directory numbered `run` if it is empty and will get no more files. */
   async removeEmpty(run: number): Promise<void> {
     const { disk, table, health } = this.#parts;
     const entry = table.get(run);

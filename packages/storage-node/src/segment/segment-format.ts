@@ -35,11 +35,11 @@ const FOOTER_MAGIC = 0x415a5346; // AZSF
 export type SegmentKind = 'shared' | 'own';
 export type RecordKind = 'shard' | 'tombstone';
 
-/** Binds a record to its disk and segment, to detect misdirected or forged records (F1). */
+/** The segment that a record was written for, to detect misplaced or forged records (F1). */
 export interface SegmentBinding {
   readonly diskId: string;
   readonly segment: number;
-  /** 8 secret random bytes per segment, as hex, so that clients cannot forge records. */
+  /** 8 secret random bytes (hex) in each record, so crafted object data cannot pass for one. */
   readonly salt: string;
 }
 
@@ -298,7 +298,6 @@ function isIntact(bytes: Buffer, sizeBytes: number, magic: number): boolean {
   return bytes.readUInt32BE(sizeBytes - 4) === crc32c(bytes.subarray(0, sizeBytes - 4));
 }
 
-/** Writes the CRC-32C of all preceding bytes into the last four bytes. */
 function writeChecksum(bytes: Buffer): Buffer {
   const at = bytes.byteLength - 4;
   bytes.writeUInt32BE(crc32c(bytes.subarray(0, at)), at);

@@ -61,8 +61,8 @@ interface OpenSegment {
 
 const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 /**
- * Most records per shared segment. Compacting it needs footer and index space for each record,
- * which must fit into the `lowSpaceBytes` that a full disk keeps free.
+ * Most records in a segment file that packs many small shards. Compacting it writes a footer entry
+ * and an index entry per record, which must fit into the `lowSpaceBytes` kept free on a full disk.
  */
 export const SEGMENT_RECORDS_MAX = 65_536;
 

@@ -148,7 +148,7 @@ async function scanRecords(
   return { binding, entries, corruptions, torn: undecided, endBytes, isSealed: false };
 }
 
-/** Recovers a corrupt segment header's salt, which validates records, from the first intact one. */
+/** Recovers the segment's salt from its first intact record, if the segment header is corrupt. */
 async function bindingOfFirstRecord(
   file: Readable,
   name: SegmentOfDisk,

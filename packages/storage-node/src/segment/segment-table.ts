@@ -22,10 +22,10 @@ export interface SegmentName {
 /** State of a segment file with many shards or, for kind `own`, a directory of one-shard files. */
 export interface Segment extends SegmentName {
   sizeBytes: number;
-  /** Bytes of tombstones. Each is kept until it is older than every shard record on the disk. */
+  /** Total size of the segment's tombstones, the records that mark shards as deleted. */
   tombstoneBytes: number;
   footerBytes: number;
-  /** Write sequence number of its oldest shard record, even a deleted one; or MAX_SAFE_INTEGER. */
+  /** Lowest sequence number of any shard written to the segment; MAX_SAFE_INTEGER if none. */
   minSequence: number;
   /** An open segment accepts new records. A sealed segment never changes. */
   isSealed: boolean;
@@ -108,7 +108,7 @@ export class SegmentTable {
     return this.#nextNumber;
   }
 
-  /** Allocates a segment number. After a crash before `settle`, recovery rereads that segment. */
+  /** Allocates a segment number. Crash recovery rescans the segment unless marked complete. */
   takeNumber(): number {
     const number = this.#nextNumber + Number(runOf(this.#nextNumber) === this.#nextNumber);
     this.#nextNumber = number + 1;
@@ -120,7 +120,7 @@ export class SegmentTable {
     this.#unsettled.add(number);
   }
 
-  /** Marks a segment as completely written or removed, so that recovery need not rescan it. */
+  /** Marks a segment as fully written or removed, so that it is not rescanned after a crash. */
   settle(number: number): void {
     this.#unsettled.delete(number);
   }
@@ -138,12 +138,12 @@ export class SegmentTable {
     return run < this.#nextNumber && !this.unsettled().some((number) => runOf(number) === run);
   }
 
-  /** Lists the segment files that hold many shards, and the directories of those that hold one. */
+  /** Lists the top level: multi-shard segment files, and subdirectories of single-shard ones. */
   async list(): Promise<SegmentName[]> {
     return parseNames(await this.#disk.list(SEGMENT_DIRECTORY), TOP_PATTERN);
   }
 
-  /** Lists, ascending, the segment files in the directory `run-<run>`. Each holds one shard. */
+  /** Lists, in ascending order, the single-shard segment files in the directory numbered `run`. */
   async listRun(run: number): Promise<SegmentName[]> {
     const names = await this.#disk.list(runPath(run)).catch(nullIfMissing);
     return parseNames(names ?? [], FILE_PATTERN).filter(
@@ -166,7 +166,6 @@ export class SegmentTable {
     return this.#segments.get(number) ?? null;
   }
 
-  /** Returns all entries of the table, ascending by segment number. */
   all(): readonly Segment[] {
     // The sorted list is cached: it is needed every second, and has thousands of segments.
     this.#sorted ??= [...this.#segments.values()].sort((a, b) => a.number - b.number);

@@ -29,7 +29,7 @@ export class BufferBudget {
     this.#timeout = { clock, timeoutMs: HUNG_BEATS * 1_000, limit: 'inFlightBytesMax' };
   }
 
-  /** Reserves memory that may be held indefinitely. Null if the sender has reached its limit. */
+  /** Reserves memory until the returned function is called. Null if `sender` is at its limit. */
   tryReserve(sender: string | undefined, sizeBytes: number): (() => void) | null {
     return this.#reserved.tryAcquire(sender, sizeBytes);
   }

@@ -45,7 +45,7 @@ export class BulkSessions {
   readonly #secret: SessionSecret;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #random: Random;
-  /** Cache of sessions that have signed a valid request. It saves one HMAC per request. */
+  /** Caches signing keys by session id, once they have verified a request, to save an HMAC. */
   readonly #proven = new Map<string, Session>();
 
   /** @param clock must read the same in all workers, since they check each other's expiry times */
@@ -99,7 +99,7 @@ export class BulkSessions {
 function isMacOf(request: SignedShardRequest, key: Buffer, generation: string): boolean {
   const { expires, mac } = request;
   const expected = requestMac(key, request, generation, expires).digest();
-  // Check lengths: `timingSafeEqual` throws if they differ, and invalid hex decodes short.
+  // Check the length before and after decoding: `timingSafeEqual` throws on unequal lengths.
   if (mac.length !== MAC_HEX_LENGTH) return false;
   const given = Buffer.from(mac, 'hex');
   return given.byteLength === expected.byteLength && timingSafeEqual(given, expected);

@@ -33,7 +33,7 @@ interface Exchanging {
   readonly isLast: boolean;
 }
 
-/** The request head is parsed, and reading is paused until `receive` is called. */
+/** The headers are parsed, and the socket is paused until the handler asks for the body. */
 interface HeldState extends Exchanging {
   readonly kind: 'held';
   readonly missingBytes: number;

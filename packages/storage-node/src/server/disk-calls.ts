@@ -27,13 +27,13 @@ export type DiskMethod = (typeof OF_ONE_DISK)[number] | 'GetStatistics' | 'GetBa
 /** The storage RPCs that need the disks. They assume that the caller is already authorised. */
 export type DiskCalls = { readonly [Method in DiskMethod]: Call<StorageHandlers[Method]> };
 
-/** Some disks of a node, in another process. */
+/** The disks that one worker process of a storage node serves. */
 export interface RemoteDisks {
   has(diskId: string): boolean;
   call(method: DiskMethod, request: object, signal: AbortSignal): Promise<object>;
 }
 
-/** Per-worker timeout of a call to all workers, so that one hung disk cannot block the call. */
+/** When querying all worker processes, how long to wait before leaving out those that hang. */
 const PART_TIMEOUT_MS = 1_000;
 
 /** Routes each call to the worker that has its disk, and merges responses about all disks. */

@@ -39,7 +39,7 @@ type Serve = (request: ShardRequest, exchange: Exchange) => Promise<void>;
  * its buffer instead (zero copy).
  *
  * @param loans the bytes lent out, shared by all callers of the node
- * @param progress each disk's queue progress, also shared
+ * @param progress by disk id; extends timeouts while that disk still completes other requests
  */
 export function localShards(
   serve: Serve,
@@ -140,7 +140,7 @@ class Transfer {
   }
 }
 
-/** An in-process exchange that has no request body and discards its response. */
+/** Stands in for an HTTP request within the process. It has no body, and discards the response. */
 class LocalExchange implements Exchange {
   readonly head = { contentLength: 0 };
   protected readonly transfer: Transfer;

@@ -9,7 +9,7 @@ import type { ShardUpload } from '../store/shard-store';
 import type { Exchange } from './request-connection';
 
 const POLL_MS = 10;
-/** How long a request to end a shard upload early waits for the bytes that it must keep. */
+/** How long a request to truncate a running upload to N bytes waits for those N bytes to arrive. */
 const CUT_WAIT_MS = 5_000;
 
 interface DiskShard {
@@ -46,10 +46,11 @@ export class OpenUploads {
   }
 
   /**
-   * Ends a running shard upload early, and stores it for a blob truncated to `blobSizeBytes`.
+   * Ends a running shard upload early, because the writer has shortened the blob to
+   * `blobSizeBytes`. Waits for the bytes of the shorter shard, and stores them.
    *
-   * @throws StoreError SHARD_NOT_FOUND when no upload receives enough bytes in time;
-   *   INVALID_ARGUMENT; the errors of `ShardUpload.finish`
+   * @throws StoreError SHARD_NOT_FOUND when those bytes do not arrive in time; INVALID_ARGUMENT;
+   *   the errors of `ShardUpload.finish`
    */
   async cut(location: DiskShard, { blobSizeBytes, tableChecksum }: ShardCut): Promise<void> {
     for (let waitedMs = 0; waitedMs < CUT_WAIT_MS; waitedMs += POLL_MS) {

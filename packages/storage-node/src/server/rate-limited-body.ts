@@ -13,7 +13,7 @@ export const REPAIR_PIECE_BYTES = 256 * 1024;
 export class RateLimitedBody implements BodySink {
   readonly #sink: BodySink;
   readonly #limiter: RateLimiter;
-  /** Bytes received minus bytes charged to the rate limiter. The caller charged the first piece. */
+  /** Bytes not yet charged to the rate limiter. Starts at minus what the caller prepaid. */
   #owedBytes = -REPAIR_PIECE_BYTES;
 
   constructor(sink: BodySink, limiter: RateLimiter) {

@@ -33,7 +33,7 @@ import type { RequestHead } from './request-head';
 export interface RequestConnectionOptions {
   /** Identity from the peer's certificate, or null without a certificate. */
   readonly identity: PeerIdentity | null;
-  /** Bytes already read from the connection. Must be far fewer than the maximum head size. */
+  /** Bytes already read from the socket. Must be far below the size limit of request headers. */
   readonly firstBytes?: Uint8Array | undefined;
   readonly nowMs: () => number;
   /** Called for each request. Must not throw, and must respond to or destroy the exchange. */
@@ -91,7 +91,7 @@ export class RequestConnection {
   #isReading = true;
   /** Callbacks of unfinished writes. `destroy` calls them, as a destroyed socket does not. */
   readonly #unsent = new Set<() => void>();
-  /** Time (`nowMs`) by which the peer must make progress; Infinity while it waits for us. */
+  /** When the connection times out unless the peer makes progress; Infinity while it awaits us. */
   deadlineMs: number;
 
   constructor(open: (reader: InPlaceReader) => OpenedSocket, options: RequestConnectionOptions) {
@@ -118,7 +118,8 @@ export class RequestConnection {
     socket.on('end', destroy);
     socket.on('close', destroy);
     socket.resume();
-    // Parse later: a bad request would close this connection before the listener has registered it.
+    // Defer parsing the bytes already received (`first`): a bad request would close this connection
+    // before the server has registered it.
     if (first.length > 0)
       queueMicrotask(() => this.#receive(this.#scratch.subarray(0, first.length)));
   }
@@ -267,7 +268,7 @@ export class RequestConnection {
     this.deadlineMs = this.#options.nowMs() + stalledMs;
   }
 
-  /** The buffer that the kernel fills next (C1, C2). */
+  /** The buffer that the next socket read fills. */
   #nextBuffer(): Uint8Array {
     const state = this.#state;
     if (state.kind === 'body' && !state.isWaiting) {
@@ -398,8 +399,8 @@ export class RequestConnection {
       if (filledBytes === scratch.length) this.#refuseHead();
       return;
     }
-    // Keep the input that follows the HTTP headers. If the input was already in the scratch buffer,
-    // the copy above may have shifted it, so take it from its new position.
+    // Keep the bytes after the HTTP headers. If `pending` is itself a view of `scratch`, the copy
+    // above may have moved those bytes, so take them from their new position.
     const restAt = end + HEAD_END.length;
     this.#pending = this.#isInScratch(pending)
       ? after(filled, restAt)
@@ -507,5 +508,5 @@ function after(bytes: Uint8Array, start: number): Uint8Array {
 }
 
 function noop(): void {
-  // For socket writes whose completion nobody waits for.
+  // This empty function is the callback of socket writes that nobody waits for.
 }

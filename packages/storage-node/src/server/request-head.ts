@@ -8,7 +8,6 @@ export interface RequestHead {
   readonly target: string;
   /** Header names are lower case and unique. */
   readonly headers: ReadonlyMap<string, string>;
-  /** The body size in bytes; 0 without a body. */
   readonly contentLength: number;
   /** False when the peer asked to close the connection after the response. */
   readonly isKeepAlive: boolean;

@@ -2,9 +2,9 @@ import type { ShardReader } from '../store/shard-store';
 import type { Exchange } from './request-connection';
 
 /**
- * Sends a verified range: first its bytes, then their page checksums. The first piece is verified
- * before the status is sent. If later pieces are corrupt, the caller must close the connection; the
- * reader then notices the incomplete response. Returns the sent bytes.
+ * Sends a range of a shard, then its page checksums, and returns the number of bytes sent. The
+ * first piece is verified before the HTTP status is sent. If a later one is corrupt, the caller
+ * must close the connection, so that the client notices the incomplete response.
  */
 export async function sendShard(exchange: Exchange, reader: ShardReader): Promise<number> {
   let sentBytes = 0;

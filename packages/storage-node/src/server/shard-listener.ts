@@ -31,7 +31,7 @@ export interface ShardListenerOptions extends NetworkContext {
 
 /** Connection limit. High, as each shard being uploaded needs a connection. Each costs 16 KiB. */
 const CONNECTIONS_MAX = 32_768;
-/** Backstop timeout for unauthenticated connections. Stall deadlines normally end them sooner. */
+/** Longest time that a connection may stay unauthenticated, even if it keeps sending bytes. */
 const PRE_AUTH_TIMEOUT_MS = 3_600_000;
 
 /** Accepts connections of the shard protocol and closes those that make no progress. */

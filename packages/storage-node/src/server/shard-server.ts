@@ -29,7 +29,7 @@ import { parseShardRequest } from './shard-request';
 import type { ShardRequest } from './shard-request';
 import { WriteThroughUpload } from './write-through-upload';
 
-/** Pseudo disk id that is charged for the memory of repair reads that combine several disks. */
+/** Buffer memory is limited per disk. Repair reads that span disks count under this fake id. */
 const SUMS = 'sums';
 /** Upper bound on the bytes that encryption's authentication tags add to an erasure code block. */
 const TAGS_BYTES_MAX = 1024;
@@ -63,14 +63,14 @@ export interface ShardServer {
 
 /** Roles that may read and write shards. */
 export const BULK_ROLES: readonly Role[] = ['gateway', 'curator', 'admin'];
-/** Roles that may get a session key to authenticate shard requests without TLS (mode `crc`). */
+/** Roles that may get a session key, which signs their shard requests when TLS is not used. */
 export const SESSION_ROLES: readonly Role[] = [...BULK_ROLES, 'replication', 'storage'];
 
 /** The role of peer storage nodes, which may only read the shards that they need for rebuilds. */
 const PULLING_ROLE: Role = 'storage';
 /** Roles that work in the background. They have lower priority than all others. */
 const REPAIR_ROLES: readonly (Role | null)[] = ['curator', PULLING_ROLE];
-/** Longest rate limit wait of a repair request: below the peer's first-byte timeout. */
+/** Longest that throttling delays a repair request, so that its sender does not time out. */
 const REPAIR_WAIT_MAX_MS = 1_500;
 
 /** Serves shards over HTTP/1.1, in the subset that `request-connection.ts` describes. */
@@ -123,9 +123,9 @@ class ShardRequestHandler {
       const role = this.#authorize(exchange);
       exchange.trust();
       const { method, target, headers } = exchange.head;
-      // Reject callers whose cluster map predates a disaster recovery of the metadata. Storage
-      // nodes have no map, and are exempt: they read only for rebuild requests that passed this
-      // check.
+      // Reject callers whose cluster map predates a disaster recovery of the metadata. Other
+      // storage nodes (`PULLING_ROLE`) have no map, and are exempt: they read only to rebuild a
+      // shard, and whoever requested that rebuild has passed the same check.
       if (role !== PULLING_ROLE)
         requireRecoveryEpoch(Number(headers.get('x-azimuth-recovery') ?? 0), this.#options.seen);
       parsed = parseShardRequest(method, target);
@@ -251,7 +251,8 @@ class ShardRequestHandler {
     const heldBytes = Math.min(wireBytes, UNWRITTEN_BYTES_MAX);
     const acquire = (signal: AbortSignal) =>
       this.#buffers.acquire(diskId, UNWRITTEN_BYTES_MAX, signal);
-    // A one-block shard is sent only once complete, so a slow S3 client cannot tie up its buffer.
+    // A gateway sends a one-block shard only once it has all of it. So it is safe to buffer the
+    // whole shard here: a slow S3 client cannot tie up that memory.
     const isOneBlock = shardSizeBytes <= attributes.blockBytes + TAGS_BYTES_MAX;
     const release =
       this.#buffers.tryReserve(sender, heldBytes) ??
@@ -347,8 +348,8 @@ function checkRole(role: Role | null, kind: ShardRequest['kind']): void {
 }
 
 /**
- * Bytes that a repair request reads, writes or transfers on this node. For an upload, only its
- * first piece counts here; `RateLimitedBody` pays for the rest.
+ * Bytes to charge to the repair rate limit before serving a request. For an upload, that is at most
+ * `REPAIR_PIECE_BYTES`; the rest of the body is charged as it arrives.
  */
 function repairBytesOf(parsed: ShardRequest, contentLength: number): number {
   if (parsed.kind === 'sum') return parsed.sum.lengthBytes * (parsed.sum.terms.length + 1);

@@ -85,7 +85,7 @@ export function storageRegistration(options: StorageServiceOptions): Registratio
   };
 }
 
-/** The calls for disks that are open in this process. */
+/** Builds the storage node's RPC handlers for the disks that are open in this process. */
 export function diskCalls(options: DiskCallsOptions): DiskCalls {
   const { disks, seen } = options;
   const diskOf = (diskId: string): ServedDisk => {
@@ -104,7 +104,7 @@ export function diskCalls(options: DiskCallsOptions): DiskCalls {
       const { store } = diskOf(diskId);
       const pgIds = await store.groups();
       const totals = store.groupTotals();
-      // After a crash the counters may lag, but each listed placement group has at least one shard.
+      // Each group in `pgIds` has a shard on this disk, even if a crash left its counter too low.
       const shardCounts = pgIds.map((pgId) => Math.max(1, totals.shardCounts.get(pgId) ?? 0));
       const groupBytes = pgIds.map((pgId) => Math.max(0, totals.groupBytes.get(pgId) ?? 0));
       return { pgIds, shardCounts, groupBytes, usedBytes: store.statistics().usedBytes };

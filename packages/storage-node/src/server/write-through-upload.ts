@@ -6,7 +6,7 @@ import type { BodySink, ShardUpload } from '../store/shard-store';
 
 /** All uploads of the process receive into this buffer; `fill` copies from it before it returns. */
 const receiveBuffer = Buffer.allocUnsafeSlow(256 * 1024);
-/** Bytes that an upload may read before it acquires write buffers, to see that data is coming. */
+/** Most bytes that an upload reads before taking write buffers, so an idle one takes none. */
 const FIRST_PIECE_BYTES = 2 * 1024;
 /** How long an upload may keep its write buffers, so that a stalled one cannot starve others. */
 const HOLD_MS_MAX = 1_000;

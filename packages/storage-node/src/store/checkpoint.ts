@@ -1,8 +1,8 @@
 import type { StoredTotals } from '../index/index-totals';
 
 /**
- * The state that recovery trusts without reading segments. It is stored in the shard index after a
- * sync, so a rolled-back index has a matching checkpoint.
+ * The state that crash recovery trusts without reading segment files. It is written after a sync,
+ * into the shard index itself: if the index reverts to an older state, so does the checkpoint.
  *
  * K1 Recovery must reread the tail: the segments from `nextNumber` on, those in `unsettled`, and
  *    multi-shard segments not listed in `shared`. All other records are durably indexed.

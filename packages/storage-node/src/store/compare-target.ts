@@ -4,7 +4,7 @@ import { StoreError } from '@azimuth/common';
 import type { ShardId } from '../segment/shard-id';
 import type { UploadTarget } from './wire-shard';
 
-/** Handles a repeated upload of a stored shard: discards the bytes, and compares checksums. */
+/** Discards a repeated shard upload. Its page checksums must equal those stored (`readTable`). */
 export function compareTarget(id: ShardId, readTable: () => Promise<Buffer>): UploadTarget {
   const writeBuffer = Buffer.allocUnsafe(PAGE_BYTES);
   return {

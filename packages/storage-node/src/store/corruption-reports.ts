@@ -18,8 +18,8 @@ export interface CorruptionReportsOptions {
 /**
  * Records the corrupt shards that readers find, and clears each report once the shard is readable.
  *
- * D1 Only the record that the index currently points to may be reported. Nothing would ever clear a
- *    report about a record that was already replaced or deleted.
+ * D1 Only the on-disk copy that the shard index currently points to may be reported. Nothing would
+ *    ever clear a report about a copy that was already replaced or deleted.
  *
  * The methods never throw, because the caller already has its own error to report.
  */
@@ -40,8 +40,8 @@ export class CorruptionReports {
   }
 
   /**
-   * Reports a corrupt index entry. Records the finding immediately, so that the shard counts as
-   * corrupt from now on, and removes it again if a concurrent PUT has replaced the entry (D1).
+   * Reports a corrupt index entry. Marks the shard as corrupt at once, then locks it and rereads
+   * the entry. If a concurrent PUT has replaced it with a good one, removes the mark again (D1).
    */
   async reportIndexEntry(id: ShardId): Promise<void> {
     const { findings, index } = this.#options;
@@ -54,7 +54,7 @@ export class CorruptionReports {
     });
   }
 
-  /** Records a shard as corrupt. Check under its lock that it still exists, and keep the lock. */
+  /** Records a shard as corrupt. The caller should lock the shard and check that it exists. */
   async note(finding: Finding): Promise<void> {
     const { diskId, findings, logger } = this.#options;
     const { id, problem } = finding;

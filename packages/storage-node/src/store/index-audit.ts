@@ -25,21 +25,21 @@ export interface IndexAuditOptions {
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
   /** True after a clean shutdown. Wrong stored shard or byte counts then mean index corruption. */
   readonly isExact: boolean;
-  /** Reads an indexed shard that seems missing on disk. A failed read reports it for repair. */
+  /** Tries to read a shard that is indexed but was not found on disk. Failure triggers a repair. */
   check(location: ShardLocation): Promise<unknown>;
 }
 
 /**
- * Reads the entire shard index once after startup, in steps, while the disk serves. It detects
- * index corruption and entries whose shard is missing on disk (V3, V5), and corrects the stored
- * shard and byte counts (K2). Create it while no index change is in progress.
+ * Reads the entire shard index once after startup, in the background. It detects index corruption
+ * and entries whose shard is missing on disk (V3, V5), and corrects the stored shard and byte
+ * counts, which a crash leaves stale (K2). Create it while no index change is in progress.
  */
 export class IndexAudit {
   readonly #options: IndexAuditOptions;
   readonly #scan: IndexScan;
   readonly #claimed: StoredTotals;
   readonly #counted = new IndexTotals();
-  /** For each segment directory listed so far, one byte per segment number: 1 if it exists. */
+  /** Cached segment directory listings: one byte per segment number, 1 if its file exists. */
   readonly #runs = new Map<number, Uint8Array>();
   /** The index entries of the current page that are not yet audited. */
   #locations: ShardLocation[] = [];

@@ -30,7 +30,7 @@ export interface RecoveryOptions {
   readonly index: ShardIndex;
   /** True if the disk is fenced against writes. Recovery then modifies no segment file. */
   readonly isReadOnly: boolean;
-  /** True rebuilds the index from all segments. */
+  /** If true, the shard index is rebuilt from all segment files. */
   readonly isIndexCorrupt: boolean;
   readonly logger: Logger;
 }
@@ -115,7 +115,7 @@ class Recovery {
     };
   }
 
-  /** Loads the index checkpoint, and returns the segments to replay on top of it, in order (K1). */
+  /** Restores state from `checkpoint`. Returns the segments to replay on top of it, in order. */
   async #listTail(checkpoint: Checkpoint): Promise<SegmentName[]> {
     const { index, context } = this.#options;
     const { table } = context;
@@ -146,7 +146,7 @@ class Recovery {
     return tail.sort((a, b) => a.number - b.number);
   }
 
-  /** Updates the index to match these segments (V1). */
+  /** Reads the segment files `names`, and updates the shard index to match their records. */
   async #merge(names: readonly SegmentName[], unsettled: ReadonlySet<number>): Promise<void> {
     const { index, context } = this.#options;
     const merge = new IndexMerge(index);
@@ -199,8 +199,8 @@ class Recovery {
   }
 
   /**
-   * Returns the index entries that point to a missing or unsealed segment file. Rebuilding the
-   * index from the files could silently drop those shards, which must be reported as corrupt.
+   * Returns the index entries of acknowledged shards whose segment file is missing or has no
+   * footer. An index rebuild could silently drop such shards, instead of reporting them as corrupt.
    */
   async #acknowledged(names: readonly SegmentName[], isOurs: boolean): Promise<ShardLocation[]> {
     const { index } = this.#options;
@@ -240,7 +240,7 @@ class Recovery {
     }
   }
 
-  /** Reports the corrupt records of an unsealed segment (V5), and seals it (V4). */
+  /** Reports the corrupt records of a segment file that was left open for appends, and seals it. */
   async #recoverUnsealed(segment: DoubtfulSegment, content: SegmentContent): Promise<void> {
     const { index, context, isReadOnly, logger } = this.#options;
     const kept: RecordEntry[] = [...content.entries];
@@ -251,7 +251,7 @@ class Recovery {
       if (head?.kind !== 'shard') continue;
       const location = await index.get(head.id);
       if (location?.segment === segment.number && location.offsetBytes === position.offsetBytes) {
-        // The record was acknowledged. It stays in the segment, although it is corrupt.
+        // The index points to this record, so its write was acknowledged. Report it, but keep it.
         this.#report(location, 'record is corrupt');
         kept.push(location);
       } else if (isCorruption && (await index.newestSequence(head.id)) < 0) {
@@ -281,7 +281,7 @@ class Recovery {
     const file = await context.disk.open(segmentPath(segment), 'write');
     try {
       await file.truncate(endBytes);
-      // Sync the records and directory entry first: a footer implies that both are durable (V4).
+      // Sync the segment's data and directory entry first: its footer vouches for both (V4).
       await syncOrFence(context, file);
       if (segment.kind === 'own') await context.runs.sync(runOf(segment.number));
       await writeOrFence(context, file, [footer], endBytes);
@@ -295,8 +295,8 @@ class Recovery {
   }
 
   /**
-   * Queues each single-shard segment file for removal if its shard has a newer record (V6). Must
-   * run last in recovery, when those newer records are durable.
+   * Queues each single-shard segment file for removal if a newer record supersedes it (V6). Must
+   * run last in crash recovery, once newer records are synced, or another crash could lose both.
    */
   async #queueDeadSegments(): Promise<void> {
     const { index, context } = this.#options;

@@ -25,7 +25,7 @@ export interface ReaderSource {
 
 /**
  * Reads a range of a shard in pieces, into a pooled buffer. Verifies every page against the stored
- * checksum table, unless the range is unchecked.
+ * checksum table, unless the caller sets `ShardRange.isUnchecked`.
  */
 export class SegmentShardReader implements ShardReader {
   readonly lengthBytes: number;

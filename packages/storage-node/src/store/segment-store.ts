@@ -85,8 +85,8 @@ export class SegmentStore implements ScrubSource {
   readonly #uploads = new Set<ShardUpload>();
   readonly #operations = new Set<Promise<void>>();
   /**
-   * The shards being received, by name. `isAbsent` caches that the index lacked the shard, which
-   * saves the commit a lookup. Any change to a shard drops its entry.
+   * The shards being received, by name. `isAbsent` means that the shard index did not have the
+   * shard, so storing it needs no second lookup. Any change to a shard removes it from this map.
    */
   readonly #expected = new Map<string, { isAbsent: boolean }>();
   #sequence = 0;
@@ -253,7 +253,8 @@ export class SegmentStore implements ScrubSource {
       const location = await this.#locateOrReport(id);
       if (location === null && !this.#findings.has(id)) return;
       if (location?.segmentKind === 'shared') await this.#maintenance?.admitDelete();
-      // Write a tombstone even for an unindexed shard, or an index rebuild could resurrect it.
+      // A null `location` here means corruption: the shard may still be in a segment. It needs a
+      // tombstone too, or rebuilding the index from the segments could resurrect it.
       const attributes = { ...(location?.attributes ?? NO_ATTRIBUTES), shardSizeBytes: 0 };
       const head: RecordHead = { kind: 'tombstone', id, attributes };
       const { entry } = await this.#append(head, [], Buffer.alloc(0));
@@ -267,7 +268,7 @@ export class SegmentStore implements ScrubSource {
     });
   }
 
-  /** Lists a placement group's shards after `afterBlobId`, oldest first. No blob spans pages. */
+  /** Lists a placement group's shards, oldest first. The shards of one blob stay on one page. */
   async list(pgId: number, afterBlobId: string | null, limit: number): Promise<ShardPage> {
     const shards: ShardListEntry[] = [];
     for await (const { id, location } of this.#index.groupEntries(pgId, afterBlobId)) {
@@ -305,7 +306,7 @@ export class SegmentStore implements ScrubSource {
 
   /**
    * Returns the shard and byte counters of each placement group. After a crash, they may miss the
-   * latest changes until `isAudited` is true.
+   * latest changes until a background scan has read the whole shard index.
    */
   groupTotals(): Readonly<Record<'shardCounts' | 'groupBytes', ReadonlyMap<number, number>>> {
     return this.#index.totals;
@@ -490,7 +491,7 @@ export class SegmentStore implements ScrubSource {
     await this.#table.remove(segmentOf(location)).catch(() => undefined);
   }
 
-  /** True if the shard is intact (invariant S3). Throws SHARD_EXISTS if its attributes differ. */
+  /** True if an intact shard is at `present`. @throws SHARD_EXISTS if it has other `attributes` */
   async #isIntact(present: ShardLocation | null, attributes: ShardAttributes): Promise<boolean> {
     if (present === null || this.#findings.has(present.id)) return false;
     if (!(await this.#readsIntact(present))) return false;
@@ -551,7 +552,7 @@ export class SegmentStore implements ScrubSource {
     }
   }
 
-  /** Checks the trailer that ends a shard's on-disk record. Only an index rebuild needs it. */
+  /** Describes the problem if the trailer of a shard's on-disk record is corrupt; else null. */
   async #trailerProblem(location: ShardLocation): Promise<string | null> {
     const isIntact = await this.#table.withFile(segmentOf(location), (file) =>
       hasIntactTrailer(file, location),
@@ -597,7 +598,7 @@ export class SegmentStore implements ScrubSource {
     };
   }
 
-  /** Updates the index, which is on the data disk. So an I/O error stops all writes there. */
+  /** Updates the shard index. An I/O error fences the disk, which holds both index and shards. */
   async #applyOrFence(changes: readonly IndexChange[]): Promise<void> {
     try {
       await this.#index.apply(changes);

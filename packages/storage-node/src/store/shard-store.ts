@@ -2,7 +2,7 @@ import type { ShardAttributes } from '@azimuth/cluster-client';
 import type { DiskState } from '@azimuth/placement';
 
 export interface BodySink {
-  /** The memory for the next bytes, valid until the next call. Empty only after the last byte. */
+  /** Where to put the body's next bytes. Valid until the next call; empty once all have arrived. */
   writeBuffer(): Uint8Array;
   /**
    * Accepts the first `count` bytes of the last `writeBuffer()`. If it returns a promise, the
@@ -20,8 +20,8 @@ export interface BodySink {
 export interface ShardUpload extends BodySink {
   readonly receivedBytes: number;
   /**
-   * Writes out and frees all buffers, including the last `writeBuffer()`, if `beginPut` was given
-   * the mode `flushable`. Never rejects: the next `fill` or `finish` reports a failure.
+   * Writes out and frees all buffers, so do not reuse one from `writeBuffer()`. Works only if
+   * `beginPut` got the mode `flushable`. Never rejects: the next `fill` or `finish` fails instead.
    */
   flush(): Promise<void>;
   /**
@@ -32,16 +32,16 @@ export interface ShardUpload extends BodySink {
    */
   finish(): Promise<void>;
   /**
-   * Like `finish`, but stores the bytes received so far as the truncated shard `shorter`.
+   * Ends the upload early, and durably stores the bytes so far with the attributes `shorter`.
    *
-   * @param tableChecksum see `PageChecksums.tableChecksum`
+   * @param tableChecksum the sender's CRC over the page CRCs of those bytes, to verify them
    */
   cut(shorter: ShardAttributes, tableChecksum: number): Promise<void>;
   /** Cancels the upload. Never throws. May be called at any time. */
   abort(): Promise<void>;
 }
 
-/** One verified read. The caller must call `close`. */
+/** Reads one shard, verifying its checksums. The caller must call `close`. */
 export interface ShardReader {
   readonly attributes: ShardAttributes;
   /** Total number of bytes that `next` returns. */

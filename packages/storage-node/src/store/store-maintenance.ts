@@ -26,7 +26,7 @@ export const MAINTENANCE_LIMITS: MaintenanceLimits = {
   tailSegments: 512,
   startAuditKeys: 10_000,
 };
-/** Index keys audited in each maintenance round after startup. */
+/** Shard index keys that the background integrity check reads in one step. */
 const AUDIT_KEYS = 10_000;
 const PAUSED_ROUNDS_MAX = 16;
 /** Maintenance rounds (about one per second) until compaction retries a corrupt segment. */
@@ -48,7 +48,7 @@ export interface MaintenanceAccess extends Omit<CompactionAccess, 'index' | 'set
   sequence(): number;
   /** Resolves when the changes of shards that are running now have ended. */
   drain(): Promise<unknown>;
-  /** Verifies a record and reports corruption. False when the index no longer points to it. */
+  /** Verifies a shard and reports any corruption. False only if it is no longer at `location`. */
   check(location: ShardLocation): Promise<boolean>;
   compacted(freedBytes: number): void;
 }
@@ -61,19 +61,18 @@ export class StoreMaintenance {
   readonly #access: MaintenanceAccess;
   readonly #recovery: RecoveryResult;
   #audit: IndexAudit | null;
-  /** The record count and the next segment number at the last checkpoint. */
   #saved = { records: 0, nextNumber: 0 };
   /** Fingerprint of compaction's inputs when it last found no work. It rests until they change. */
   #idleAt = '';
-  /** Bytes of tombstones written to an almost full disk since compaction last ran out of work. */
+  /** Space used by deletes on an almost full disk. At a limit, they fail until compaction ends. */
   #burstBytes = 0;
   /** True when the file of a deleted shard could not be removed. */
   #hasLeftovers = false;
   #rounds = 0;
   #pausedUntilRound = 0;
   /**
-   * Maps each segment whose compaction hit corruption to its live byte count. Compaction skips the
-   * segment until that count changes, or for `CORRUPTION_RETRY_ROUNDS`.
+   * The live bytes, if any, of each segment whose compaction hit corruption. The segment is retried
+   * when that count changes, or after at most `CORRUPTION_RETRY_ROUNDS` maintenance rounds.
    */
   readonly #corrupt = new Map<number, number | undefined>();
 
@@ -195,8 +194,8 @@ export class StoreMaintenance {
       return;
     }
     const { number } = segment;
-    // Compaction of a corrupt segment is retried only once its live byte count changes. Take that
-    // count before compacting, so that a shard repaired during this attempt triggers a retry.
+    // A corrupt segment is skipped until its live byte count changes, as when a shard is repaired.
+    // Read that count before compacting, so that a repair during this attempt triggers a retry.
     const bytes = liveBytes.get(number);
     const copyBytes = copyBytesOf(segment, liveBytes, segmentBytesMax);
     const freedBytes = await withSpaceReservation({ ...context, space }, copyBytes, (take) =>
@@ -208,7 +207,7 @@ export class StoreMaintenance {
     logger.warn({ diskId: context.diskId, segment: number }, 'cannot compact a corrupt segment');
   }
 
-  /** Writes a checkpoint, but only logs I/O failures: the previous one stays valid. */
+  /** Checkpoints the shard index. I/O errors are only logged: the last checkpoint stays valid. */
   async #saveIfPossible(isExact: boolean, isLast = false): Promise<void> {
     const { context, logger } = this.#access;
     if (context.health.isReadOnly) return;
@@ -221,8 +220,8 @@ export class StoreMaintenance {
   async #save(isExact: boolean, isLast = false): Promise<void> {
     const { context, index } = this.#access;
     const { table } = context;
-    // First note where crash recovery will start, then wait for pending writes. That way all
-    // earlier records are in the index when the checkpoint is saved (K1).
+    // Note the segments that crash recovery must rescan, such as those from `nextNumber` on, and
+    // only then await pending writes. That way all others are indexed by the checkpoint (K1).
     const { nextNumber } = table;
     const records = this.#records();
     const unsettled = table.unsettled();

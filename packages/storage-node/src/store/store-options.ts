@@ -17,7 +17,7 @@ export interface SegmentStoreOptions {
   readonly logger: Logger;
   readonly observer: StoreObserver;
   readonly space: DiskSpaceOptions;
-  /** A shared segment is sealed when it reaches this size. */
+  /** A segment file that holds many shards is closed to writes when it reaches this size. */
   readonly segmentBytesMax: number;
   /** Shards above this size are stored in a segment file of their own. */
   readonly ownSegmentAboveBytes: number;

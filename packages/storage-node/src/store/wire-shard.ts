@@ -6,9 +6,9 @@ import type { BodySink, ShardUpload } from './shard-store';
 
 const NO_BUFFER = new Uint8Array();
 
-/** The destination of an upload's bytes. Its buffer may extend past the end of the shard. */
+/** Receives an uploaded shard. `writeBuffer()` may return more space than the shard has left. */
 export interface UploadTarget extends BodySink {
-  /** Stores the shard with its checksum `table`. `shorter` describes a shard that ended early. */
+  /** Stores the shard with its checksum `table`. If truncated, `shorter` has its new size. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
   flush?(): Promise<void>;
   discard(): Promise<void>;

@@ -74,7 +74,7 @@ function stillApplies(
 }
 
 /**
- * Replaces a version's content with `data`, if given, and returns its metadata for the caller to
+ * Replaces a version's content with `data`, if given, and returns the `head` that the caller must
  * store. The old blobs are released for garbage collection, unless other versions share them.
  */
 export function replaceData(
@@ -91,8 +91,9 @@ export function replaceData(
   blobs.check(at, data.blobs, blobFenceMs);
   fences.check(data);
   const { parts } = bodies.of(at, head);
-  // If other versions share the old body, the new body needs a new id. The log index cannot
-  // collide: a body's id is normally its version's sequence number, which is far larger.
+  // A body record holds or locates a version's data. If other versions share the old record, the
+  // new one needs its own id. The Raft log `index` is a safe choice: ids are otherwise version
+  // sequence numbers, which are far larger.
   const replaced = bodies.isShared(at, head) ? { ...head, bodyId: index } : head;
   state.releaseBody(at, head, nowMs);
   bodies.put(at, bodyIdOf(replaced), { ...data, parts });

@@ -52,7 +52,7 @@ export function completeUpload(state: IndexState, args: Args, context: CommandCo
       ? state.putVersion(at, args, version, context)
       : { commit: replicated, owner: null };
   if (owner !== null) for (const blob of body.blobs) state.blobs.own(blob, owner);
-  // No version is created if another region had already replicated it here. Then free all parts.
+  // `owner` is null if replication had already created this version. Then free all parts.
   const used = owner === null ? [] : chosen;
   const chosenNumbers = new Set(used.map(({ partNumber }) => partNumber));
   const result = { ...commit, etag: draft.etag, checksum: draft.checksum };
@@ -82,7 +82,7 @@ function chooseParts(
   });
 }
 
-/** Builds the body from the parts. @throws StoreError INVALID_ARGUMENT on a size mismatch */
+/** Joins the parts into one object's data. @throws StoreError INVALID_ARGUMENT on a wrong size */
 function bodyOf(
   chosen: readonly PartRecord[],
   whole: WholeBody | undefined,

@@ -15,8 +15,8 @@ type Copy = VersionAttributes & { readonly etag: string };
  * Deduplicates a replicated version that this region already has, or has deleted (R-19). Returns
  * null if the caller must create it: it is new, or `verify --repair` is restoring it (R-27).
  *
- * A duplicate can carry newer tags or a newer ACL, because its sender does not know that the first
- * copy arrived. Between two versions with the id `null`, the last write wins.
+ * If the tags or ACL changed at the source before it resent the version, they are applied to the
+ * stored copy. The version id `null` is reused by overwrites, so for that id the later write wins.
  *
  * @throws StoreError PRECONDITION_FAILED when another version has the same id, before any change
  */

@@ -8,7 +8,7 @@ import type { IndexState } from '../index-state';
 type Args = IndexCommands['ReplaceBlob']['args'];
 type Result = IndexCommands['ReplaceBlob']['result'];
 
-/** ReplaceBlob: a compare-and-set on the one record that references the old blob (B1). */
+/** Points the version or part that references `oldBlobId` at the new blob, if one still does. */
 export function replaceBlob(
   state: IndexState,
   args: Args,

@@ -22,8 +22,9 @@ export function setEncryption(
     version.head.isDeleteMarker ||
     lifecycleStamp(version.head) !== stamp ||
     (version.head.encryption?.wrappedKey ?? null) !== expectedKey ||
-    // Require `data` for the first encryption, and forbid it later: the data key must not change,
-    // or ciphertext that a concurrent lifecycle transition is copying would become unreadable.
+    // Require new object bytes (`data`) for a plaintext version, and forbid them for an encrypted
+    // one, whose data key may only be rewrapped. If that key changed, ciphertext that a concurrent
+    // lifecycle transition is copying would become unreadable.
     (expectedKey === null) === (data === null)
   ) {
     throw new StoreError('PRECONDITION_FAILED', { condition: 'encryption' });

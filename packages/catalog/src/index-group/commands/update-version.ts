@@ -39,7 +39,7 @@ export function updateVersion(
   context: CommandContext,
 ): { readonly versionId: string } {
   usage.checkOpen(args.bucketId);
-  // A passive region rejects clients' changes, but accepts those that replication makes.
+  // A passive (standby) region accepts only replicated changes, for which `change` is an object.
   if (changesAttributes(args) && typeof args.change !== 'object') region.check(undefined);
   const at = addressOf(args);
   const version = findVersion(versions, at, args);
@@ -70,7 +70,7 @@ function findVersion(versions: VersionStore, at: KeyAddress, args: Args): Stored
   const isSame =
     args.sequence === undefined ||
     version?.head.sequence === args.sequence ||
-    // A replicated update names the version by the sequence that it has in its origin region.
+    // An update from another region carries the version's sequence number in that region.
     version?.head.replica?.sequence === args.sequence;
   if (version === null || !isSame) throw new StoreError('KEY_NOT_FOUND');
   return version;
@@ -116,7 +116,10 @@ function decideLock(
   return { after, isAllowed: isAllowed && !inheritsIntoMode(head.retention, retention, trustedMs) };
 }
 
-/** Applies attribute changes. Across regions the last writer wins, but `lock` always applies. */
+/**
+ * Applies the tag and ACL changes in `args`, unless they come from another region and are older
+ * than ours. The new Object Lock state `lock` is applied in either case.
+ */
 function withAttributes(
   head: VersionHead,
   args: Args,
@@ -129,8 +132,9 @@ function withAttributes(
     return withChange(locked, args, context);
   }
   if (lock === undefined || head.replica !== undefined) return locked;
-  // Another region's update changed our Object Lock state, so replicate the version again. Bump its
-  // change time, so that an older copy still in flight cannot mark replication COMPLETED.
+  // Another region changed this version's Object Lock, so replicate the version again. Bump
+  // `changed`, so that a transfer of the old state, if still in flight, is seen as outdated and
+  // cannot mark replication COMPLETED.
   const changed = { ...last, timeMs: last.timeMs + 1 };
   return { ...locked, ...pendingAgain(head.replication), changed };
 }
@@ -163,19 +167,20 @@ function withChange(head: VersionHead, args: Args, { nowMs }: CommandContext): V
   const { tags = head.tags, acl = head.acl, change } = args;
   const changed = { ...head, tags, acl };
   if (change === undefined) return changed;
-  // This change came from another region. If the version originated here, forward the change to all
-  // destinations: one that received the version only after the change would keep the old tags.
+  // An object-valued `change` came from another region. If the version was first written here,
+  // relay the change to all destinations. The other region's update may have reached one of them
+  // before the version itself did, which would leave the old tags there.
   if (typeof change === 'object') {
     const copies = head.replica === undefined ? head.replication : undefined;
     return { ...changed, ...pendingAgain(copies), changed: change };
   }
-  // Change times must increase, even with a slow clock.
+  // Between regions the latest change wins, so date this one after the last, even on a slow clock.
   const timeMs = Math.max(nowMs, (head.changed?.timeMs ?? 0) + 1);
   const copies = head.replica === undefined ? head.replication : args.replicaCopies;
   return { ...changed, ...pendingAgain(copies), changed: { timeMs, region: change } };
 }
 
-/** Resets all replication states to PENDING, so that each destination gets a change (V-23). */
+/** Resets a version to PENDING for all destinations, so its new attributes replicate (V-23). */
 function pendingAgain(states: VersionHead['replication'] = {}): Pick<VersionHead, 'replication'> {
   const pending = Object.entries(states).map(
     ([destination, { rule, copyIds, isRepair }]): [string, ReplicationState] => [
@@ -204,7 +209,8 @@ function withStates(head: VersionHead, update: ReplicationUpdate | undefined): V
       const next = isRepair ? { ...state, isRepair } : state;
       return [[destination, withCopyIds(next, old, state)] as const];
     }
-    // Ignore a stale replication status, but keep its remote version ids: later updates need them.
+    // Ignore a stale replication status, but keep its `copyIds`: the version ids at the
+    // destination, which are needed to replicate later changes of this version.
     return old && state.copyIds ? [[destination, withCopyIds(old, old, state)] as const] : [];
   });
   if (accepted.length === 0) return head;

@@ -48,9 +48,9 @@ export const VERSION_COMMANDS = {
     if (!checkDeletePrecondition(args.precondition, target)) {
       return { versionId, isDeleteMarker: false };
     }
-    // During an import, a delete stores a record that keeps the key from being imported again.
-    // Check that record against the quota only if nothing is deleted: real deletes must work over
-    // quota.
+    // During an import, a delete stores a tombstone that keeps the key from being imported again.
+    // Apply the size quota to it only if there is no `target` to delete, because an account that is
+    // over its quota must still be able to free space.
     const sealBytesMax = target === null ? args.budget?.bytes : undefined;
     if (versionId !== null) {
       state.imports.requireCapacity(at, sealBytesMax);

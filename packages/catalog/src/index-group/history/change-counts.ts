@@ -18,8 +18,8 @@ type Query = IndexQueries['ListChangeCounts'];
 type Change = 'overwrites' | 'deletes' | 'versionDeletes';
 
 /**
- * Counts a bucket's overwrites and deletes per minute and requester. Splitting an index group
- * copies its counts. To avoid duplicates, only the group that recorded a count reports it.
+ * Counts a bucket's overwrites and deletes per minute and requester. After an index group splits,
+ * both halves hold its counts, so only the group that recorded a count reports it.
  */
 export class ChangeCounts {
   readonly #records: CheckedStore;

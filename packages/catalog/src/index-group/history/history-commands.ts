@@ -56,7 +56,7 @@ export const HISTORY_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Reverts a key to an earlier version. False if the key or that version changed since planning. */
+/** Reverts a key to the version `source`. False if either changed since the caller read them. */
 function rewindKey(
   state: IndexState,
   { bucketId, tracking, defaultRetention, ...args }: RewindArgs,
@@ -65,7 +65,8 @@ function rewindKey(
 ): boolean {
   const at = addressOf({ bucketId, key });
   if ((state.versions.current(at)?.head.sequence ?? 0) !== currentSequence) return false;
-  // Treat suspended as enabled: a new `null` version would destroy the existing one.
+  // Rewinding must keep history. With versioning suspended, a write would overwrite the key's
+  // `null` version, so write as if it were enabled.
   const versioning = args.versioning === 'unversioned' ? 'unversioned' : 'enabled';
   const copies = replication && { replication };
   if (source === null) {
@@ -77,7 +78,7 @@ function rewindKey(
   if (old === null || !isReadable(old) || old.head.isDeleteMarker) return false;
   const holder = { ...old.head, bodyId: bodyIdOf(old.head) };
   const existing = old.serial === null && state.versions.find(at, holder.versionId);
-  // The old version will share its data with the new one, so both must store its `bodyId` (Y3).
+  // Save `bodyId` in the version being restored too, to mark its data as shared with the new one.
   if (existing) state.versions.replaceHead(at, existing, holder);
   state.bodies.share(at, holder);
   const version = { draft: { ...draftOf(holder), ...copies }, partsCount: holder.partsCount };

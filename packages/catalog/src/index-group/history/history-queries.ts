@@ -41,7 +41,7 @@ export async function getVersionAt(
   throw new StoreError('OVERLOADED', { reason: 'the version was removed during the read' });
 }
 
-/** Rereads a version, from the history of deleted ones if `serial` is set; null if absent. */
+/** Rereads a version, or returns null. `serial` is the log index of its deletion, if any. */
 export function findAgain(
   { versions, removed }: IndexState,
   at: KeyAddress,

@@ -24,18 +24,18 @@ import type { RemovedVersion } from './removed-versions';
 
 /** Approximate number of versions that one query reads, so that it cannot starve other tenants. */
 const VERSIONS_READ_MAX = 2_000;
-/** Added to `VERSIONS_READ_MAX` for an object key that the previous page could not finish. */
+/** Extra versions that a query may read for an object key that its last page left unfinished. */
 const RESUMED_READ_MAX = 8_000;
 
 export type HistoricalVersion =
   RemovedVersion | { readonly head: VersionHead; readonly serial: null };
 
-/** True for a live version or, if `withKept`, a deleted one whose data is still retained. */
+/** True for a live version or, if `withKept`, a deleted one that can still be undeleted. */
 export function isReadable(version: HistoricalVersion, withKept = true): boolean {
   return version.serial === null || (version.isKept && withKept);
 }
 
-/** Which version of a key was current: now, at the time to rewind to, and as the rewind began. */
+/** A key's current version: now, at a point-in-time restore's target time, and at its start. */
 export interface KeyHistory {
   readonly key: string;
   readonly current: VersionHead | null;
@@ -107,10 +107,10 @@ export class KeyWalk {
   }
 
   /**
-   * Finds the key's versions that were current at `timeMs` and at `startMs`, and moves to the next
-   * key. Reads at most `VERSIONS_READ_MAX` versions. If that does not reach the one at `timeMs`,
-   * returns a position to resume at (`from`). If only the one at `startMs` is not reached,
-   * substitutes the current version, provided that it existed then.
+   * Finds the key's versions that were current at `timeMs`, the target of a point-in-time restore,
+   * and at `startMs`, when that restore began. Then moves to the next key. Stops after
+   * `VERSIONS_READ_MAX` versions. If the one at `timeMs` is still missing, returns a position to
+   * pass as `from`. If only the other is, uses the current version, if it existed at `startMs`.
    */
   async take(
     keyBytes: Buffer,
@@ -153,7 +153,7 @@ export class KeyWalk {
     return pair?.[0].equals(recordKey('k', address)) === true ? decodeVersion(key, pair[1]) : null;
   }
 
-  /** Yields a key's live and removed versions. May skip those absent at all of `timesMs`. */
+  /** Yields a key's versions, even deleted ones. May skip one that existed at none of `timesMs`. */
   async *#newestFirst(
     address: Buffer,
     current: StoredVersion | null,

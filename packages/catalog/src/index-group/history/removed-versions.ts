@@ -88,7 +88,7 @@ export class RemovedVersions {
     return content === null ? null : decodeRemoved(key, content);
   }
 
-  /** Records a removal. With `tracking.hasWindow` it can be undone, so do not free the data. */
+  /** Records a removed version. If it stays restorable (`tracking.hasWindow`), keep its data. */
   add(at: KeyAddress, stored: StoredVersion, tracking: Tracking, context: CommandContext): void {
     const { head, olderSequence } = stored;
     const { index: serial, nowMs, rewindMs = null } = context;
@@ -107,7 +107,10 @@ export class RemovedVersions {
     } else this.#addTombstone(at, version, nowMs);
   }
 
-  /** Replaces a deleted but still restorable version by a tombstone. The caller frees its data. */
+  /**
+   * Replaces a deleted but still restorable version by a tombstone. The caller frees its data.
+   * @param isPurge an operator removed it early, so no size quota may evict the tombstone (W4)
+   */
   release(at: KeyAddress, version: RemovedVersion, nowMs: number, isPurge: boolean): void {
     this.#count(at, version, -1, nowMs);
     this.#addTombstone(at, version, nowMs, isPurge);

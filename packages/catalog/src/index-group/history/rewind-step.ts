@@ -12,7 +12,7 @@ import type { KeyHistory, HistoricalVersion } from './key-walk';
 export function stepOf(history: KeyHistory, rewindMs: number | null): RewindStep {
   const { key, current, atTime: then, atStart } = history;
   if (rewindMs === null) return stepTo(key, current, then);
-  // This rewind has already changed the key. Return that action, so that a retry still counts it.
+  // On a retry, the key may be reverted already. Report what was done, but change nothing again.
   if (rewindOf(current, atStart) === rewindMs) {
     const action = objectOf(current) === null ? 'remove' : 'restore';
     return { key, action, sizeBytes: current?.sizeBytes ?? 0, change: null };
@@ -21,7 +21,7 @@ export function stepOf(history: KeyHistory, rewindMs: number | null): RewindStep
   return isUntouched ? stepTo(key, current, then) : { key, action: 'written' };
 }
 
-/** Identifies, by start time, the bucket rewind that made a key's latest change; null if none. */
+/** Start time of the bucket rewind that made a key's latest change; null if no rewind made it. */
 function rewindOf(current: VersionHead | null, last: HistoricalVersion | null): number | null {
   if (current !== null) return current.rewindMs ?? null;
   return last?.serial == null ? null : last.rewindMs;

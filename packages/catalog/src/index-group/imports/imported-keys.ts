@@ -52,12 +52,12 @@ export class ImportedKeys {
     return this.#sealsBytes(at.bucketId) === null || this.#read(at)[0] !== null;
   }
 
-  /** Returns the size of the records that mark keys which the bucket's import must not touch. */
+  /** Returns the bytes used to record which keys are excluded from the bucket's running import. */
   sizeBytes(bucketId: string): number {
     return this.#sealsBytes(bucketId) ?? 0;
   }
 
-  /** Checks for space to mark a key as not to be imported. @throws StoreError INVALID_ARGUMENT */
+  /** Checks the size limit of a bucket's import tombstones. @throws StoreError INVALID_ARGUMENT */
   requireCapacity(at: KeyAddress, bytesMax = Infinity): void {
     if (this.sizeBytes(at.bucketId) < Math.min(bytesMax, SEALS_BYTES_MAX) || this.isSealed(at))
       return;
@@ -86,7 +86,7 @@ export class ImportedKeys {
     });
   }
 
-  /** Size of the records that mark keys which an import must not touch; null if no import runs. */
+  /** Total size of a bucket's seals: marks on keys that an import must skip. Null if none runs. */
   #sealsBytes(bucketId: string): number | null {
     return this.#records.getRecord(importKey(bucketId)) as number | null;
   }

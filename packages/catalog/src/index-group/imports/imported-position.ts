@@ -7,8 +7,8 @@ import type { KeyAddress, VersionStore } from '../versions/version-store';
 import type { ImportedKeys } from './imported-keys';
 
 /**
- * Checks that an imported version still fits at its planned place in the key's version order (I1,
- * I2). If not, the key has changed since the importer read it, and the importer plans again.
+ * Checks that a version from another store can still be inserted with its `versionId` and sort key
+ * (`sequence`). The importer chose these from an earlier read of the key, and retries on failure.
  * @throws StoreError PRECONDITION_FAILED
  */
 export function checkImportedPosition(

@@ -8,7 +8,7 @@ import { decodeVersion } from '../record-codec';
 import { invertedSequence, pastAddress, recordKey } from '../record-keys';
 import { bodyIdOf } from '../versions/version-bodies';
 
-/** Maximum noncurrent and removed versions of a key that one query searches, newest first. */
+/** How many of a key's newest noncurrent and removed versions `listBodyHolders` examines. */
 const SEARCHED_VERSIONS_MAX = 5_000;
 
 type Query = IndexQueries['ListBodyHolders'];

@@ -34,7 +34,7 @@ async function oldestPending(
 ): Promise<PendingCopy | null> {
   const log = events.find(bucketId);
   const consumer = log?.consumers.find(({ name }) => name === REPLICATION_CONSUMER + destination);
-  // Give up if the log dropped unread events, as the oldest pending copy may be among them.
+  // Give up if the log dropped events before replication read them: the oldest may be among them.
   if (log === null || consumer === undefined || consumer.position < log.first) return null;
   let { position } = consumer;
   for (let read = 0; read < ARRIVED_EVENTS_MAX; read += READ_EVENTS) {

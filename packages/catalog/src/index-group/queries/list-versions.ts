@@ -35,6 +35,7 @@ type Result = IndexQueries['ListVersions']['result'];
  * Returns a page of all versions of a bucket (V-14, V-15, K-1 to K-3). Current and older versions
  * are stored in separate key ranges. One iterator reads both, so that the page is consistent.
  *
+ * @param frozen an open iterator to use instead of a new one. The caller closes it.
  * @throws StoreError INVALID_ARGUMENT, STATE_CORRUPT
  */
 export async function listVersions(
@@ -53,8 +54,8 @@ export async function listVersions(
 }
 
 /**
- * Rejects a version-id marker in another object store's format, if this index group owns the key
- * and has never received a replicated or imported version for the bucket.
+ * Rejects a listing's version-id marker in another object store's format if no such version can
+ * exist: this index group owns the key, and the bucket never got a replica or import here.
  *
  * @throws StoreError INVALID_ARGUMENT
  */
@@ -96,14 +97,14 @@ class VersionScan {
     this.#current = new RecordCursor(this.range, from, pastPrefix(from));
     this.#older = new RecordCursor(this.range, olderFrom, pastPrefix(olderFrom));
     this.#passMarker();
-    // Read two extra records: the marker's own, and one to detect truncation.
+    // Read two extra records: the previous page's last key, and one to detect truncation.
     if (args.withRows === true) this.#current.expect(args.limit + 2);
   }
 
   /** Adds the next keys to the page. False when the page is complete. */
   async step(): Promise<boolean> {
     if ((await this.#current.peek()) === null) return false;
-    // Most keys have one version, and an `await` per key would cost more than the work itself.
+    // Consume buffered keys synchronously: an `await` per key would cost more than the work.
     for (let pair = this.#current.take(); pair !== null; pair = this.#current.take()) {
       const [key, content] = [keyBytesOf(pair[0]), pair[1]];
       const commonPrefix = commonPrefixOf(key, this.#prefix, this.#delimiter);
@@ -168,14 +169,15 @@ class VersionScan {
   }
 
   /**
-   * Returns the sequence number of the version-id marker; the key's listing resumes below it. If
-   * that version was deleted, the number is decoded from its id. That fails for `null` and imported
-   * ids, so all the key's versions are listed again: a duplicate is better than a gap.
+   * Returns the sort key of the version named by the request's version-id-marker; the listing of
+   * `key` resumes with older versions. If that version was deleted, the sort key is decoded from
+   * its id. The id `null` and ids imported from another store contain none, so then all the key's
+   * versions are listed again: a duplicate is better than a gap.
    */
   #markedSequence(key: Buffer, current: StoredVersion): number {
     const versionId = this.#args.after?.versionId ?? null;
     if (versionId === null || this.#after === null || !key.equals(this.#after)) return Infinity;
-    // Look up version id "null" in the listing's snapshot: a newer write may have reused that id.
+    // Use `current`, from the listing's snapshot: a live lookup may find a newer "null" version.
     if (versionId === NULL_VERSION_ID && current.nullSequence > 0) return current.nullSequence;
     if (versionId === current.head.versionId) return current.head.sequence;
     const at = addressOf({ bucketId: this.#args.bucketId, key: current.head.key });

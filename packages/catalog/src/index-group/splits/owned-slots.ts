@@ -11,7 +11,7 @@ const KEY = Buffer.from('S');
 export interface LastSplit {
   /** The split's number, which is the count of index groups after the split. */
   readonly split: number;
-  /** Index of the Raft log entry that split the index group in two. */
+  /** The Raft log index of the split command. */
   readonly index: number;
   readonly incarnations: readonly string[];
   /** Cursor for deleting the records that went to the other half of the split; null when done. */
@@ -21,7 +21,7 @@ export interface LastSplit {
 /**
  * The key hash partitions (slots) of an index group. See docs/decisions/0038-groups-that-split.md.
  *
- * S1 A split yields two groups with identical state. Each derives its slots from its own name.
+ * S1 A split yields two groups with identical state. A fixed function maps each slot to one.
  * S2 From the split's log entry on, each group refuses requests for the other's slots. Above all,
  *    it never reports the other's blobs as unreferenced, which would get them deleted.
  * S3 Range reads skip the other group's records until a background sweep has deleted them.
@@ -41,12 +41,12 @@ export class OwnedSlots {
     return this.#last;
   }
 
-  /** The cluster's index group count right after this group's last split; 0 if it had none. */
+  /** This group's last split, or 0. Splits are numbered by the index group count they result in. */
   get split(): number {
     return this.#last?.split ?? 0;
   }
 
-  /** True when the last split made this group. */
+  /** True if this Raft group was split off from another, and has not itself split since. */
   get isChild(): boolean {
     return this.#last !== null && groupsOfSplit(this.#last.split).child === this.#group;
   }
@@ -71,8 +71,9 @@ export class OwnedSlots {
 
   /**
    * Checks that this index group owns the key hash partitions (slots) that a request touches (S2).
-   * If `slotsOf` returns null, the request covers the whole group. Then `split`, the number of the
-   * group's last split as the sender knows it, must be up to date.
+   * @param slotsOf returns those slots, or null for a request that covers the whole group
+   * @param split the group's last split that the sender knows of. A whole-group request must name
+   *   the latest, or it would silently miss the keys that have moved.
    * @throws StoreError WRONG_GROUP; for a single slot, `detail.group` names its owner
    */
   check(slotsOf: () => readonly number[] | null, split = 0): void {
@@ -94,7 +95,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** Hides records that a split moved away from range reads, or drops that filter after cleanup. */
+  /** Makes range reads skip records that a split gave to another group, until they are deleted. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

@@ -33,7 +33,6 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
     case 'z':
       return slotOfAddress(key, key.indexOf(0) + 9);
     default:
-      // This includes kind `q`, which only points to an `o` record and is deleted with it.
       return null;
   }
 }
@@ -54,7 +53,7 @@ function slotOfAddress(key: Buffer, start: number): number {
   return indexSlotOfKey(bucketId, keyBytesOf(key.subarray(start - 1)).toString());
 }
 
-/** The request arguments that identify objects or blobs, and so determine index slots. */
+/** The request arguments that name objects or blobs, and so select metadata hash partitions. */
 interface Addresses {
   readonly bucketId?: string;
   readonly key?: string;
@@ -64,7 +63,7 @@ interface Addresses {
   readonly missing?: readonly { readonly blobId: string }[];
 }
 
-/** Requests that skip the general check that this index group owns the keys they address. */
+/** Requests that an index group accepts no matter which hash slots it owns. */
 const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'ReserveRoom',
   'CloseScan',

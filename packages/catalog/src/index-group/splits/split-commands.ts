@@ -6,7 +6,7 @@ import { ALL_RECORDS } from '../../engine/state-scan';
 import type { IndexHandlers, IndexState } from '../index-state';
 import { idOfEntryKey } from '../outbox';
 
-/** Records examined per cleanup command after a split. Each can take 8 KiB, and its key 2 KiB. */
+/** Records scanned per cleanup command after a split. At up to 10 KiB each, about 5 MiB. */
 const RECORDS_PER_SWEEP = 500;
 
 export const SPLIT_COMMANDS = {
@@ -25,7 +25,7 @@ export const SPLIT_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Deletes a record left over from a split, unless this index group still owns it. */
+/** Deletes the record at `key` if a split has moved it to another index group. */
 function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void {
   const content = records.get(key);
   if (content === null) return;
@@ -38,7 +38,7 @@ function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void
 }
 
 /**
- * Builds the next command that deletes records given away in an index group split; null when done.
+ * Builds the next command to delete records that a split moved to another group; null when done.
  * @throws StoreError STATE_CORRUPT
  */
 export async function nextSweep({

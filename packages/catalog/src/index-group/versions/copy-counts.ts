@@ -5,7 +5,7 @@ import type { RuleBacklog, VersionHead } from '@azimuth/records';
 import type { CheckedStore } from '../../engine/checked-store';
 import { BUCKET_ID_BYTES, bucketBytes, pastPrefix, plainKey, shareKey } from '../record-keys';
 
-/** Unreplicated versions are counted by failure reason. Those that have not failed use this one. */
+/** The placeholder failure reason for versions whose replication is pending and has not failed. */
 const PENDING = '';
 const UNKNOWN_REASON = 'Unknown';
 
@@ -23,7 +23,7 @@ export class CopyCounts {
     this.#records = records;
   }
 
-  /** Updates the counts of outstanding copies when a version is added, changed or removed. */
+  /** Updates the replication backlog counters when a version is added, changed or removed. */
   change(bucketId: string, before: VersionHead | null, after: VersionHead | null): void {
     if (before?.replication === after?.replication) return;
     if (before !== null) this.#addVersion(bucketId, before, -1);

@@ -8,13 +8,14 @@ import { recordKey, uploadSuffix } from '../record-keys';
 import { isFromElsewhere, positionOf } from './version-order';
 import type { KeyAddress } from './version-store';
 
-/** Lifetime of a deleted replica's tombstone. After it, a resent copy recreates the version. */
+/** Longest replication outage for which tombstones keep deleted replicas from reappearing. */
 export const OUTAGE_MS_MAX = 30 * 24 * 3_600_000;
 /** Maximum tombstones of deleted replicated versions, over all accounts. About 350 bytes each. */
 const DELETED_MAX = 4_000_000;
 /**
- * Deleting a nonexistent version adds a tombstone only while tombstones use less than this fraction
- * of the metadata quota. Otherwise made-up ids could fill it, and block incoming replication.
+ * Deleting a version that is absent here leaves a tombstone, in case its replica arrives later, but
+ * only while tombstones use less than this fraction of the metadata quota. Otherwise deletes of
+ * made-up ids could exhaust the quota, and block incoming replication.
  */
 const ABSENT_SHARE = 1 / 2;
 
@@ -22,7 +23,9 @@ interface Deletion {
   readonly versionId: string;
   /** The deleted version's metadata; null if this region did not have the version. */
   readonly head: VersionHead | null;
-  /** Who is charged for the tombstone. Not the version's owner, which a remote region can forge. */
+  /**
+   * Whose quota pays for the tombstone. Never the version's owner: a remote region can forge it.
+   */
   readonly account: Holder;
 }
 
@@ -30,9 +33,9 @@ interface Deletion {
  * Tombstones for replicated versions that were deleted here by id. A region resends a copy if it
  * got no response, possibly much later, and that must not resurrect the version.
  *
- * A tombstone is evicted after `OUTAGE_MS_MAX`, or when its account has too many newer ones.
- * Deleting a version that arrived more than `OUTAGE_MS_MAX` ago creates no tombstone. A full size
- * quota evicts no tombstones; requests that could add more are rejected instead.
+ * Resends are expected for up to `OUTAGE_MS_MAX`. So a tombstone expires after that time, and a
+ * version that arrived longer ago needs none. An account with too many tombstones loses its oldest.
+ * But if they fill its metadata size quota, they stay, and requests that could add more fail.
  */
 export class DeletedReplicas {
   readonly #records: CheckedStore;
@@ -44,7 +47,7 @@ export class DeletedReplicas {
   }
 
   /**
-   * Checks that tombstones of deleted replicas use less than `share` of the quota `budget`.
+   * Checks that the tombstones of deleted replicated versions use under `share * budget.bytes`.
    * @throws StoreError INVALID_ARGUMENT with `detail.limit` and `detail.isQuota`
    */
   requireBudget(budget: MetadataBudget | undefined, share = 1): void {
@@ -55,8 +58,8 @@ export class DeletedReplicas {
 
   /**
    * Stores a tombstone if another region may still send a copy of the deleted version. The metadata
-   * quota (`budget`) is enforced only if the version is absent, so that it never blocks freeing
-   * data.
+   * quota (`budget`) applies only if we do not have the version (`head` is null): deleting a stored
+   * version frees space, and must work even over quota.
    */
   add(
     at: KeyAddress,
@@ -77,7 +80,7 @@ export class DeletedReplicas {
     if (!isKnown) this.expiry.add(key, account, nowMs);
   }
 
-  /** True if this region has deleted the incoming version, or a newer one with its id (`null`). */
+  /** True if this region has deleted `replica`'s version, or a newer one that reused its id. */
   has(at: KeyAddress, replica: ReplicaOrigin): boolean {
     const position = this.#records.getRecord(deletedKey(at, replica.versionId)) as number | null;
     return position !== null && (position === 0 || positionOf(replica) <= position);

@@ -24,8 +24,8 @@ export class LockedKeys {
   }
 
   /**
-   * Marks a KMS key as needed, or no longer needed, by a deleted version that can still be
-   * recovered. `serial` is the log index of the deletion.
+   * Records whether a deleted version is still recoverable (`isHeld`), and so needs its KMS key.
+   * `address` is the object's encoded bucket and key, and `serial` the log index of the deletion.
    */
   hold(address: Buffer, head: VersionHead, serial: number, isHeld: boolean): void {
     const entry = entryOf(address, { ...head, sequence: serial }, HELD_UNTIL_MS);
@@ -34,7 +34,7 @@ export class LockedKeys {
     else this.#records.delete(entry.key);
   }
 
-  /** Returns when the last Object Lock under a KMS key ends (see `lockEndMs`); 0 if none. */
+  /** Returns until when some version encrypted with this KMS key is locked; 0 if none is. */
   async endMs(keyArn: string): Promise<number> {
     const from = prefixOf(keyArn);
     const to = Buffer.concat([from, invertedSequence(0)]);

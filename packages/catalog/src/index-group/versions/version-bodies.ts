@@ -9,11 +9,11 @@ import type { KeyAddress } from './version-store';
 type Holder = Pick<VersionHead, 'sequence' | 'bodyId'>;
 
 /**
- * Stores versions' bodies: inline data or blob lists. A restored version shares its original's.
+ * Stores versions' bodies: inline data or blob lists. Restoring a version shares its body.
  *
- * Y1 A blob belongs to one body, however many versions share that. So replacing a blob changes one
- *    record, and sharing costs the same for any size.
- * Y2 Bodies are reference-counted. A deleted version counts for as long as it can be restored.
+ * Y1 A blob belongs to one body, however many versions share that body. So replacing a blob changes
+ *    one record, and sharing costs the same for any size.
+ * Y2 Bodies are reference-counted. A deleted version keeps its reference while it is restorable.
  * Y3 Each version that shares a body has a `bodyId`. Other versions skip the reference count.
  */
 export class VersionBodies {
@@ -46,7 +46,8 @@ export class VersionBodies {
   }
 
   /**
-   * Drops a version's reference to its data record. The last one deletes and returns the record.
+   * Decrements the reference count of the object data that the version `holder` points to. At zero,
+   * deletes the record of that data and returns it. Otherwise returns null.
    */
   release(at: KeyAddress, holder: Holder): VersionBody | null {
     const [bodyId, others] = [bodyIdOf(holder), this.#others(at, holder)];

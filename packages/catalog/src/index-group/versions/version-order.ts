@@ -31,7 +31,10 @@ import type { VersionIdParts } from './version-id';
  * O4 Imported ids and the id `null` encode nothing, so the stored sequence gives their position.
  */
 
-/** Offset of the middle of the range of sort numbers (`sequence`) reserved for one version id. */
+/**
+ * Each version id maps to a range of sequence numbers, by which versions are sorted. This is the
+ * offset of the range's middle, which leaves room on both sides for versions that tie.
+ */
 export const HALF_POSITION = SEQUENCES_PER_POSITION / 2;
 /** The lowest valid version sequence number. These encode a time: here, September 2001. */
 const SEQUENCE_MIN = 1e12 * SEQUENCES_PER_MS;
@@ -40,17 +43,17 @@ const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 /** The fields that identify a version across regions. */
 type VersionIdentity = Pick<ReplicaOrigin, 'versionId' | 'sequence' | 'lastModifiedMs'>;
 
-/** Maps a version id to its default `sequence`, the number that orders a key's versions. */
+/** Derives from a version id the number that orders a key's versions, before any tie-break. */
 export function sequenceOf({ timeMs, sequence }: VersionIdParts): number {
   const first = timeMs * SEQUENCES_PER_MS;
   return first + (sequence % BUCKET_VALUES) * SEQUENCES_PER_POSITION + HALF_POSITION;
 }
 
-/** Returns the number by which all regions sort a version among its key's, before breaking ties. */
+/** Returns the sort key that orders an object's versions alike in all regions. It can tie. */
 export function positionOf({ versionId, sequence, lastModifiedMs }: VersionIdentity): number {
   const parts = decodeVersionId(versionId);
   if (parts !== null) return sequenceOf(parts);
-  // The id encodes no time. Use the given `sequence` if valid, or else the modification time.
+  // `versionId` holds no timestamp. Use the version's stored sort key if valid, or else its date.
   if (sequence >= SEQUENCE_MIN) return sequence;
   return sequenceOf({ timeMs: lastModifiedMs, sequence: 0 });
 }
@@ -64,7 +67,7 @@ export function timeOfSequence(sequence: number): number {
   return Math.floor(sequence / SEQUENCES_PER_MS);
 }
 
-/** Returns when a version arrived in this bucket, ignoring times that its sender could forge. */
+/** Returns a version's creation time. A replica uses its arrival, which no sender can forge. */
 export function createdMsOf(
   head: Pick<VersionHead, 'replica' | 'existsSinceMs' | 'lastModifiedMs'>,
 ): number {
@@ -81,7 +84,7 @@ export function isOlderId(versionId: string, other: string): boolean {
   return versionId === NULL_VERSION_ID || (other !== NULL_VERSION_ID && versionId > other);
 }
 
-/** Returns the sort position of a version from another region; null for an invalid id or time. */
+/** Returns the sort key of a replicated version; null if its id or timestamp is invalid. */
 export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number | null {
   const { versionId, sequence, lastModifiedMs } = replica;
   if (isNumericVersionId(versionId) && replica.hasNumericId !== true) return null;
@@ -91,9 +94,10 @@ export function positionOfReplica(replica: ReplicaOrigin, nowMs: number): number
   return isValidPosition(position, nowMs) && !isAhead ? position : null;
 }
 
-/** True if the time encoded in sequence number `middle` is neither too old nor too far ahead. */
+/** True if `middle`, a version's sort key before tie-breaking, encodes a plausible timestamp. */
 export function isValidPosition(middle: number, nowMs: number): boolean {
-  // A tie between regions can shift a sequence by `HALF_POSITION` (O3), so check the lowest.
+  // The version may be stored up to `HALF_POSITION` below `middle`, to break a tie with another
+  // region's version (O3). That number must be valid too.
   const isTimed = middle - HALF_POSITION >= SEQUENCE_MIN;
   return isTimed && middle <= (nowMs + REPLICA_AHEAD_MS_MAX) * SEQUENCES_PER_MS;
 }
@@ -114,14 +118,17 @@ export function compareWritten(a: VersionHead, b: VersionIdentity & { etag: stri
   return a.etag > b.etag ? 1 : -1;
 }
 
-/** True if the id encodes a time from `sinceMs` on and another bucket, as a replica's id does. */
+/** True if another bucket, such as a replication source, issued the id at or after `sinceMs`. */
 export function isFromElsewhere(versionId: string, bucketId: string, sinceMs: number): boolean {
   const parts = decodeVersionId(versionId);
   if (parts === null || parts.timeMs < sinceMs) return false;
   return parts.sequence % BUCKET_VALUES !== bitsOf(bucketId);
 }
 
-/** Returns a new version's sort key among its key's versions, and the fields of its id (O2). */
+/**
+ * Returns a new version's `sequence`, which orders an object's versions, and the fields of its id.
+ * It sorts after `newest`, and after `deletedMs`, the latest timestamp of a deleted version (O2).
+ */
 export function nextOrder(
   bucketId: string,
   newest: VersionHead | undefined,
@@ -139,8 +146,8 @@ function bitsOf(bucketId: string): number {
 }
 
 /**
- * Returns the sort keys that a noncurrent version with this id may have. There are several, because
- * a version takes a neighboring one if it collides with a version from another region.
+ * Returns the sort keys under which a noncurrent version with this id may be stored: the one
+ * derived from the id, and the fallbacks used if a version from another region already had that.
  */
 export function possibleSequences(versionId: string, current: StoredVersion): readonly number[] {
   if (versionId === NULL_VERSION_ID)
@@ -149,12 +156,12 @@ export function possibleSequences(versionId: string, current: StoredVersion): re
   if (parts === null) return [];
   const middle = sequenceOf(parts);
   const isNewer = middle - HALF_POSITION >= current.head.sequence;
-  // A client can send a made-up version id, so its encoded time may be out of range.
+  // A client may have made up the id, so its sort key (`middle`) may be too high or too low.
   if (isNewer || middle < SEQUENCE_MIN) return [];
   return [middle, ...OTHER_SEQUENCES.map((offset) => middle + offset)];
 }
 
-/** Offsets to try, in order, if a version's sequence number collides with another region's. */
+/** Offsets to add to a version's sort key if a version from another region already has it. */
 const OTHER_SEQUENCES = [2, -2, 1, -1, 3, -3];
 
 /**

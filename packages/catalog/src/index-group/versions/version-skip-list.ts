@@ -26,7 +26,7 @@ export class VersionSkipList {
     this.#records = records;
   }
 
-  /** Returns the key's lowest indexed sequence number above `sequence`, or the sentinel `START`. */
+  /** The lowest sequence number above `sequence` in the key's skip list; `START` if none. */
   above(at: AddressedKey, sequence: number): number {
     return this.#path(at, sequence)[0] ?? START;
   }
@@ -52,7 +52,7 @@ export class VersionSkipList {
     return height === 0 ? [] : this.#path(at, sequence).slice(0, height);
   }
 
-  /** Returns the next newer skip list node on each level, lowest level first. */
+  /** For each skip list level, lowest first, returns the closest node newer than `sequence`. */
   #path(at: AddressedKey, sequence: number): readonly number[] {
     const path: number[] = [];
     let newer = START;

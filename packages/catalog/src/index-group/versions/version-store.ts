@@ -74,7 +74,6 @@ export class VersionStore {
     return sequence === null ? null : this.#older(at, sequence);
   }
 
-  /** Returns the version with this id, or the current version if `versionId` is null. */
   findOrCurrent(at: KeyAddress, versionId: string | null): StoredVersion | null {
     return versionId === null ? this.current(at) : this.find(at, versionId);
   }
@@ -90,10 +89,10 @@ export class VersionStore {
   }
 
   /**
-   * Picks the sequence number that orders a replicated version among its key's versions. Prefers
-   * `middle`, which derives from its id. If another region's version has that number, picks a
-   * nearby one, in id order (O3 in version-order.ts). Null if none is free.
-   * @throws StoreError PRECONDITION_FAILED when too many versions are newer
+   * Picks the sequence number that orders a replicated version among its key's versions. `middle`
+   * is the preferred number. Versions from different regions may prefer the same one, and then get
+   * numbers around it, in version id order (O3 in version-order.ts). Null if none is free.
+   * @throws StoreError PRECONDITION_FAILED if the search must walk past too many newer versions
    */
   freeSequence(at: KeyAddress, middle: number, versionId: string): number | null {
     let above = middle + HALF_POSITION;
@@ -156,7 +155,7 @@ export class VersionStore {
     if (isBelowCurrent || isNull) this.#putCurrent(at, { ...current, olderSequence, nullSequence });
   }
 
-  /** Returns the key's oldest version whose sequence number is greater than `sequence`. */
+  /** Walks back from `current` to the oldest version with a sequence number above `sequence`. */
   #newerThan(at: KeyAddress, current: StoredVersion, sequence: number): StoredVersion {
     let newer = current;
     for (let passed = 1; passed <= PASSED_MAX; passed += 1) {
@@ -256,7 +255,10 @@ export class VersionStore {
   }
 }
 
-/** True if another store made the version id, so finding the version needs a lookup record. */
+/**
+ * True if the version id was made by another S3 product. Unlike ours, it does not encode the
+ * version's sort position, so an extra record must map the id to the version.
+ */
 function needsIdRecord(head: VersionHead | null): head is VersionHead {
   if (head === null || head.versionId === NULL_VERSION_ID) return false;
   return head.isImported === true || (head.replica !== undefined && isForeignId(head.versionId));

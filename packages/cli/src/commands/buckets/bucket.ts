@@ -122,7 +122,7 @@ async function follow(admin: AdminSession, input: InputOf<'FollowBucket'>): Prom
       // The reader of standard output, such as `head`, has exited.
       if (isSystemError(error, 'EPIPE')) return;
       if (input.once === true || !(error instanceof StoreError && error.isRetryable)) throw error;
-      // The position of the consumer is durable, so a restart of the server loses nothing.
+      // The cluster durably stores how far we have read, so reconnecting skips no change.
       warn(`${error.reason}; reconnecting`);
       await clock.sleep(RECONNECT_MS);
     }

@@ -160,7 +160,7 @@ function faultCommand(context: CliContext): CliCommand {
   });
 }
 
-/** Gives a command its action, which returns the lines to print. */
+/** Adds the shared options to an `azimuth dev` subcommand, which then prints `control`'s result. */
 function controls(
   command: CliCommand,
   control: (target: Target, values: never) => Promise<readonly string[]>,
@@ -170,7 +170,7 @@ function controls(
     .option('--region <name>', 'region (default: the first)')
     .json()
     .action(async () => {
-      // `azimuth dev` takes `--data`, also after the subcommand.
+      // Include the parent's options: `azimuth dev` also defines `--data`, and consumes it.
       const { data, region = null } = command.optsWithGlobals<{ data: string; region?: string }>();
       const lines = await control({ data, region }, command.values() as never);
       const isJson = command.opts<{ json: boolean }>().json;

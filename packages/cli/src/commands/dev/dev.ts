@@ -166,7 +166,6 @@ function addTestOptions(command: CliCommand): CliCommand {
     );
 }
 
-/** Options for the gateways: further endpoints, identities, buckets and signatures. */
 function addEndpointOptions(command: CliCommand): CliCommand {
   return command
     .option(
@@ -237,7 +236,6 @@ async function runDevCluster(flags: DevFlags, context: CliContext): Promise<void
     if (flags.regions === 2) await pair(flags.data, context);
     printWelcome(cluster, flags.data, context.clock.monotonicMs() - startedMs, context);
   } catch (error) {
-    // The user stopped the cluster while it started.
     if (!hasCode(error, 'CANCELLED')) throw error;
   }
   await stopped;

@@ -13,7 +13,6 @@ const TIMEOUT_MS = 60_000;
 
 export interface BackupSpace {
   readonly diskId: string;
-  /** Total size of the backups on the disk. */
   readonly usedBytes: number;
   /** Free space that backups may still use. */
   readonly roomBytes: number;

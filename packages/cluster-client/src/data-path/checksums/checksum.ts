@@ -12,7 +12,7 @@ import { openXxHash } from './xx-hash';
 const LANE_BYTES_MIN = 256 * 1024;
 
 let lanes: Md5Lanes | undefined;
-/** The newest unfinished MD5 of a large body. Detects concurrent uploads, to hash them together. */
+/** The newest unfinished MD5 of a large body. While set, further ones use multi-buffer SIMD. */
 let latest: Digest | null = null;
 
 interface Digest {
@@ -61,7 +61,7 @@ const OPENERS: Record<ChecksumAlgorithm, (sizeBytes: number) => Digest | Promise
   XXHASH128: () => openXxHash('XXHASH128'),
 };
 
-/** Opens an MD5: OpenSSL's for a lone upload, or multi-buffer SIMD when uploads overlap. */
+/** Starts an MD5 digest: with OpenSSL, or with multi-buffer SIMD if another is in progress. */
 function largeMd5Digest(): Digest {
   const digest = latest === null ? hashDigest('md5') : (lanes ??= new Md5Lanes()).open();
   latest = digest;

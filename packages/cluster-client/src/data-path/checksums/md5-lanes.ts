@@ -4,7 +4,7 @@ import { instantiateWasm } from '@azimuth/erasure';
 import { KERNEL_WASM_BASE64 } from '../../gen/md5-wasm';
 
 const BLOCK_BYTES = 64;
-/** Kernel memory in WASM pages of 64 KiB: 1 MiB per SIMD lane. */
+/** Memory of the WebAssembly MD5 module, in pages of 64 KiB: 1 MiB per SIMD lane. */
 const PAGES = 128;
 const LANES = 8;
 /** Most bytes hashed per stream in one batch, so that the streams' queues drain evenly. */
@@ -12,7 +12,7 @@ const BATCH_BYTES = 64 * 1024;
 /** Hashing starts once more than this many streams have data queued. */
 const WAITING_MAX = 32;
 const PIECES_MAX = 256;
-/** Memory layout of kernel/md5.ts. `STATES` and `SOURCES` are indexes of u32 words. */
+/** Where kernel/md5.ts keeps each lane's MD5 state and input pointer, as u32 indexes in memory. */
 const STATES = 64;
 const SOURCES = 96;
 const INPUT_OFFSET = 2048;

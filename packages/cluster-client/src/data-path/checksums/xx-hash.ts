@@ -31,7 +31,7 @@ export async function openXxHash(algorithm: XxHashAlgorithm): Promise<XxHash> {
   return hasher.open();
 }
 
-/** One hash computation. `state` saves its progress while others use the shared WASM instance. */
+/** One hash computation. `state` saves its progress while another one uses the shared hasher. */
 interface Run {
   state: Uint8Array | null;
 }

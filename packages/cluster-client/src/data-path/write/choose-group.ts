@@ -10,7 +10,7 @@ import type { ChosenGroup } from './stripe-writer';
 
 /** How long a write waits for the leader to detect a dead zone and open new placement groups. */
 export const GROUP_WAIT_MS = 10_000;
-/** How long a write waits rather than use disks that just failed. Marking a node down takes 3 s. */
+/** How long a write avoids disks that just failed: over the 3 s needed to mark a dead node down. */
 const SUSPECT_WAIT_MS = 4_000;
 const POLL_MS = 200;
 
@@ -22,8 +22,8 @@ export interface BlobWrite extends WriteOptions {
 
 /**
  * Chooses a placement group for a new blob, and waits while none can store it durably enough. After
- * `SUSPECT_WAIT_MS` it also tries recently failed disks and `excluded` groups, which may work after
- * all. If the bucket forbids reduced redundancy, an outage in the map fails the write at once.
+ * `SUSPECT_WAIT_MS` it also tries recently failed disks and `excluded` groups. If the bucket
+ * forbids reduced redundancy and the cluster map shows no fully available group, it fails at once.
  *
  * @param excluded placement groups in which a write of this body has failed
  * @param deadlineMs by the monotonic clock
@@ -68,8 +68,8 @@ export async function chooseGroup(
 }
 
 /**
- * Checks that the map has a fully available placement group, as the `strict` outage policy
- * requires. In a cluster without erasure coding, this is a replicated group.
+ * Checks that some placement group can take a write at full redundancy, for buckets that forbid
+ * degraded writes. If the cluster has no erasure coding, `erasure` means a replicated group.
  *
  * @throws StoreError QUORUM_NOT_REACHED
  */
@@ -83,7 +83,7 @@ export function requireHealthyGroup(map: ClusterMap, kind: GroupKind, spread?: S
   });
 }
 
-/** Returns the cluster map, or null if it is so stale that writes could go to a retired zone. */
+/** Returns the cached cluster map, or null if it is too stale to choose disks for a write. */
 function freshMap({ view }: DataPathContext, { storageClass }: BlobWrite): ClusterMap | null {
   if (view.ageMs() > WATCH_AGE_MAX_MS) return null;
   try {

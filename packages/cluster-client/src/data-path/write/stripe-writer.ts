@@ -28,11 +28,11 @@ const STRAGGLER_WAIT_MS = 500;
 /** How often a write in progress checks whether its nodes are still up. */
 const NODE_CHECK_INTERVAL_MS = 50;
 /**
- * How long a streamed write waits for a node that is marked down (W3). Continuing without that node
- * can be costly: all bytes written so far may have to be copied to another placement group.
+ * How long a streamed write waits for a node that is marked down but may only have stalled (W3).
+ * Giving up is costly: all bytes written so far may have to be copied to another placement group.
  */
 const STREAM_STALL_TIMEOUT_MS = 3_000;
-/** A shard write that fails after idling this long is blamed on the client, not on the disk. */
+/** If a shard write fails after this long without data, we blame a slow client, not the disk. */
 const IDLE_MS_MAX = 20_000;
 
 /** Errors that do not show a fault of the disk. */
@@ -41,7 +41,7 @@ const NOT_THE_DISK: readonly StoreErrorCode[] = ['CANCELLED', 'OVERLOADED', 'INT
 /** The placement group chosen for a write, with the map used and the disks to avoid. */
 export interface ChosenGroup {
   readonly map: ClusterMap;
-  /** Whether the body's size calls for replication or erasure coding. `group` may not match. */
+  /** What the write asked for: replication or erasure coding. `group` is what it actually got. */
   readonly kind: GroupKind;
   readonly group: PlacementGroup;
   isSuspect(diskId: DiskId): boolean;
@@ -107,7 +107,7 @@ export class StripeWriter {
    * so that a stall of this process is not blamed on the shard.
    */
   readonly #waitedMs = new Map<number, number>();
-  /** How long each shard's node has been marked down since it last accepted a block. */
+  /** By shard index, how long its node has been marked down. Reset when it accepts a block. */
   readonly #downMs = new Map<number, number>();
   readonly #cancel = (): void => this.#fail(new StoreError('CANCELLED'));
   #cancelNodeCheck: (() => void) | null = null;
@@ -182,7 +182,7 @@ export class StripeWriter {
   /**
    * Waits until enough shards are durable to survive a zone loss, then briefly for the rest.
    *
-   * @returns the shards that are not durable on the disks where readers will look for them.
+   * @returns the shards that need repair: not durable, or written to a disk that is being replaced.
    * @throws StoreError QUORUM_NOT_REACHED
    */
   async finish(): Promise<Omit<WrittenBlob, 'blob'>> {
@@ -277,7 +277,7 @@ export class StripeWriter {
       };
       const onBug = (error: unknown): void => {
         throwDeferred(clock, error);
-        // Stop waiting for shards. This is safe, as `finish` counts only acknowledged ones.
+        // Do not hang after a bug. Shards still pending will not be counted as written.
         end();
       };
       this.#onFailure = end;
@@ -355,7 +355,7 @@ export class StripeWriter {
     }
   }
 
-  /** Returns the durable shards that are still on the disks where readers look for them (W4). */
+  /** Returns the acknowledged shards whose disk has not been reassigned during the write (W4). */
   #countedShards(): ReadonlySet<number> {
     const { slots } = this.#chosen.group;
     const now = this.#groupNow();

@@ -28,7 +28,8 @@ export async function writeObject(
   const { sizeBytes, nominalBytes = sizeBytes } = options;
   const bodyDigests = await BodyDigests.open(options.digests, sizeBytes);
   if (nominalBytes <= settings.inlineBytesMax && options.isBlob !== true) {
-    // `strict` refuses writes at reduced redundancy, and an outage reduces that of metadata too.
+    // `strict` refuses writes while an outage reduces redundancy. Inline data lives in the
+    // metadata, which the outage affects too, so apply the same check as for erasure-coded data.
     if (options.outagePolicy === 'strict') requireHealthyGroup(context.view.map(), 'erasure');
     const inline = Buffer.allocUnsafe(sizeBytes);
     await readExactly(source, inline, bodyDigests);

@@ -24,9 +24,8 @@ export interface LinkPipeOptions {
 }
 
 /**
- * One direction of one connection over a link. It keeps the order of the bytes and of the end or
- * reset that follows them. While the link is cut, the receiver therefore sees neither an end nor a
- * reset.
+ * One direction of a TCP connection over a simulated network link. A FIN or RST queues behind the
+ * bytes sent before it. While the link is cut, nothing arrives, not even a FIN or RST.
  */
 export class LinkPipe {
   readonly #options: LinkPipeOptions;

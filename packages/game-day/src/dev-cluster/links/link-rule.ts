@@ -22,7 +22,6 @@ export const HEALTHY_LINK: LinkRule = {
   lossRate: 0,
 };
 
-/** A rule for all traffic from one zone or node to another. */
 export interface ScopedRule {
   readonly from: string;
   readonly to: string;

@@ -12,7 +12,7 @@ import type { LinkRule, LinkRules } from './link-rule';
  * uses them, and nodes that accept fault injection treat them like loopback.
  */
 export interface NetnsLayout {
-  /** The namespace of the bridge. */
+  /** The network namespace of the Linux bridge that connects the nodes. */
   readonly switchName: string;
   /** The launcher's veth device. Named after the subnet, so only one launcher can own a subnet. */
   readonly uplink: string;
@@ -74,7 +74,7 @@ export function freeNetwork(listed: string, first: number): number | null {
   return null;
 }
 
-/** The scripts for `ip -batch`, in order. A null namespace means the namespace of the launcher. */
+/** The scripts for `ip -batch`, in order. A null network namespace means this process's own. */
 export function buildScripts(
   layout: NetnsLayout,
 ): readonly { readonly namespace: string | null; readonly script: string }[] {
@@ -154,9 +154,8 @@ export function filterScript(layout: NetnsLayout, rules: LinkRules): string {
 }
 
 /**
- * Script for `tc -batch` in the namespace of a node that delays or limits its outgoing packets.
- * Each destination with such a rule gets its own class; other packets are not delayed. Empty
- * without such rules.
+ * Returns a `tc -batch` script, to run in a node's network namespace, that applies the delays and
+ * rate limits in `rules` to its outgoing packets. Empty if the node has none.
  */
 export function shapingScript(layout: NetnsLayout, nodeId: string, rules: LinkRules): string {
   const shaped = directedLinks(layout, rules).filter(

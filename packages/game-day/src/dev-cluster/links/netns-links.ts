@@ -41,8 +41,7 @@ export type NetnsAbility =
 
 /**
  * Links between processes that each have their own network namespace. The kernel drops the packets
- * of a cut link: a SYN gets no response, open connections stall, and TCP retransmits by its own
- * rules. The namespace names contain the launcher's PID.
+ * of a cut link, so new and open connections stall as in a real network partition.
  */
 export class NetnsLinks extends RegionLinks {
   readonly #layout: NetnsLayout;

@@ -15,8 +15,8 @@ export interface ProxyLinksOptions {
 }
 
 /**
- * Links through TCP proxies: one for each connection between zones, and for each from a gateway to
- * its own zone's metadata node. Other traffic within a zone is direct.
+ * Injects network faults through TCP proxies. It proxies all connections between zones, and those
+ * from a gateway to its own zone's metadata node. Other traffic within a zone is direct.
  */
 export class ProxyLinks extends RegionLinks {
   readonly #proxies: TcpProxy[] = [];

@@ -19,7 +19,7 @@ const HEAD_BUFFER_BYTES = 64 * 1024;
 /** Smallest body that bypasses the HTTP parser. Smaller ones mostly arrive with their headers. */
 const WIRE_BODY_BYTES_MIN = 128 * 1024;
 const STREAM_BUFFER_BYTES = 64 * 1024;
-/** Interval between `100 Continue` liveness probes on a half-closed connection. */
+/** How often `100 Continue` is sent after a client's FIN, to detect if it has fully closed. */
 const PROBE_INTERVAL_MS = 500;
 
 /** All connections share this buffer: its bytes are copied out before the next read. */
@@ -175,7 +175,7 @@ export class WireConnection {
 
   /** Registers a request body that may be read straight from the socket, without Node's parser. */
   announce(body: WireBody): void {
-    // A TLS socket cannot be read directly: it decrypts into its own buffers.
+    // Bypassing the HTTP parser needs plain TCP: a TLS socket decrypts into its own buffers.
     if (!isTlsSocket(this.#socket)) this.#candidate = body;
   }
 
@@ -203,7 +203,7 @@ export class WireConnection {
     if (phase.isHalfClosed) return false;
     phase.http.retire();
     this.#phase = { kind: 'idle' };
-    // The headers timeout starts with the parser, so create one only once bytes have arrived.
+    // Create the next request's parser only once bytes have arrived: it starts the headers timeout.
     if (phase.early !== null) this.#begin().push(phase.early);
     this.resumeReading();
     return true;
@@ -215,7 +215,6 @@ export class WireConnection {
     return body.missingBytes < buffer.length ? buffer.subarray(0, body.missingBytes) : buffer;
   }
 
-  /** Dispatches one socket read by connection phase. Returns whether to keep reading. */
   #receive(count: number, bytes: Uint8Array): boolean {
     const phase = this.#phase;
     if (phase.kind === 'body') {
@@ -256,7 +255,8 @@ export class WireConnection {
 
   /**
    * Tries to read the rest of the request body without Node's HTTP parser. Returns null if it
-   * cannot, else whether to keep reading. Swaps the read buffer, so call only right after a read.
+   * cannot, else whether to keep reading. Call it only right after a socket read, because only then
+   * can the buffer for the next read be changed.
    */
   #bypassParser(): boolean | null {
     const body = this.#candidate;
@@ -293,7 +293,7 @@ export class WireConnection {
       }
       if (http.hasCompleteRequest) this.#probe(http);
       http.push(null);
-      // Node has paused `http`, and a paused stream does not emit `end`.
+      // Node's HTTP server has paused this stream, which must flow again to emit `end`.
       if (phase.kind === 'body') http.resume();
     });
   }
@@ -404,7 +404,7 @@ export class HttpConnection extends Duplex {
     return this.#socket.writableLength;
   }
 
-  /** Escapes raw UTF-8 in a rejected request target and reparses it. False if not possible. */
+  /** Reparses a request rejected for raw UTF-8 in its URL, now escaped. False if it cannot. */
   repair(error: ParserError): boolean {
     const request = repairedRequest(error, this.#head);
     if (request === null) return false;
@@ -477,9 +477,9 @@ export class HttpConnection extends Duplex {
 }
 
 /**
- * Wraps a TLS socket in a `WireConnection`, to reparse a request that its parser rejected.
+ * Takes over reading a TLS socket, to parse again a `request` that Node's HTTP parser rejected.
  *
- * @param last the last unsent response, which the reparsed request waits for.
+ * @param last the last response still pending on this socket. Parsing waits until it is sent.
  */
 export function readDecrypted(
   socket: TLSSocket,
@@ -505,7 +505,10 @@ function ignore(): void {
   // A `readable` listener that reads nothing keeps the socket paused.
 }
 
-/** Puts a `WireConnection` under every connection of a server. Returns the set of open ones. */
+/**
+ * Wraps each socket of `server` in a `WireConnection`, which reads large bodies into our own
+ * buffers, bypassing Node's HTTP parser. Returns the live set of open connections.
+ */
 export function readIntoOwnBuffers(
   server: Server,
   options: Omit<WireOptions, 'serve'>,
@@ -537,7 +540,7 @@ export function bodyStreamOf(
 ): IncomingMessage | WireBody {
   const connection: unknown = request.socket;
   const { 'content-length': contentLength, 'transfer-encoding': coding, upgrade } = request.headers;
-  // Up to 15 digits fit a double exactly, and every S3 size limit is far lower.
+  // Leave lengths of over 15 digits to Node's parser, because `Number` could round them.
   if (contentLength === undefined || !/^\d{1,15}$/.test(contentLength)) return request;
   const sizeBytes = Number(contentLength);
   if (sizeBytes < WIRE_BODY_BYTES_MIN || coding !== undefined || upgrade !== undefined) {

@@ -2,10 +2,7 @@ import type { Socket } from 'node:net';
 
 import type { PreAuthQueue } from '@azimuth/common';
 
-/**
- * Lingering close: flushes and half-closes the socket, then discards input until the client closes
- * too. `WireConnection.linger` does the same for sockets that Node does not read itself.
- */
+/** Lingering close: flushes and half-closes, then discards input until the client closes too. */
 export function lingeringEnd(socket: Socket, lingering: PreAuthQueue): void {
   const linger = (): void => {
     if (socket.readableEnded || socket.destroyed) {

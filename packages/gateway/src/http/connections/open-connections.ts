@@ -149,7 +149,7 @@ function peerOf({ remoteAddress = '', remotePort = 0, localPort = 0 }: Peer): st
   return `${remoteAddress} ${remotePort} ${localPort}`;
 }
 
-/** Returns the key for per-client limits: a proxy's or IPv4 client's address, or an IPv6 /64. */
+/** Returns the key for per-client limits: the address, cut to /64 for IPv6 except for proxies. */
 function sourceOf(remoteAddress: string, trustedProxies: IpRanges): string {
   const address = normalizedIp(remoteAddress);
   return trustedProxies.has(address) ? address : clientNetworkOf(address);

@@ -11,7 +11,8 @@ const LINE_FEED = 0x0a;
 const RAW_BYTES = /[\u0080-\u00ff]/g;
 /**
  * Matches a request line that is cut off within its URL. It is not anchored at the start, since the
- * previous request's body may precede it. That is safe: no other HTTP method ends in these names.
+ * previous request's body may precede it. It cannot match just the tail of a longer method name,
+ * because no HTTP method ends in one of these.
  */
 const BEGINNING = /(?:GET|HEAD|PUT|POST|DELETE|OPTIONS) +[^ ]*$/;
 

@@ -5,16 +5,16 @@ import type { Pipeline } from '../pipeline';
 import type { GatewayServer } from '../server';
 
 const INTERVAL_MS = 250;
-/** How long the event loop must have kept up before peers may be judged unresponsive. */
+/** No request is failed as stuck for this long after our own event loop was overloaded. */
 const RESPONSIVE_MS_MIN = 1_000;
 
 /**
- * Periodically fails requests that are stuck on unreachable metadata, until the returned function
- * is called. Overload also makes requests look stuck, so none is failed until the event loop has
- * kept up for a while. This cannot hide a real partition, in which the gateway soon goes idle.
+ * Periodically fails requests that wait for unreachable metadata nodes, until the returned function
+ * is called. Overload also makes requests look stuck, so none is failed while the event loop is, or
+ * just was, busy. In a real partition all requests block, so the loop soon goes idle.
  *
- * The first stuck request of an outage also closes the idle connections. Otherwise a client would
- * time out on each of its pooled connections in turn (P3).
+ * The first stuck request of an outage also closes the idle client connections. Otherwise a client
+ * would time out on each of its pooled connections in turn (availability guarantee P3).
  *
  * The same timer aborts requests with revoked credentials, whatever the load.
  */

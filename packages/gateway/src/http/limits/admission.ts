@@ -28,7 +28,7 @@ import type { Charges, RateLimits } from './rate-limits';
 /** Anonymous clients together may take this fraction of the permits that nobody else holds. */
 const ANONYMOUS_SHARE_MAX = 1 / 2;
 const ACCOUNT_SHARE_MAX = 7 / 8;
-/** Extra request permits for the control plane, as a fraction of `requestsInFlightMax`. */
+/** Extra concurrency for IAM, console and similar calls, as a share of `requestsInFlightMax`. */
 const CONTROL_PART = 1 / 4;
 const CONTROL_REQUESTS_MIN = 16;
 /** Limit on bodies being read before authentication, such as POST forms. Each may take 1 MiB. */
@@ -37,7 +37,7 @@ const AWAITED_BODY_MS_MAX = 20_000;
 /** How many requests run concurrently while the gateway's thread is congested. */
 const CPU_PERMITS = 16;
 const CPU_SHARE_MAX = 1 / 4;
-/** CPU permits that one listing takes, because it costs as much CPU as many ordinary requests. */
+/** A listing is CPU-heavy, so it counts as this many requests against `CPU_PERMITS`. */
 const LISTING_PERMITS = CPU_PERMITS * CPU_SHARE_MAX;
 /** How long a request counts against the CPU concurrency limit. A slower one is not CPU-bound. */
 const CPU_PERMIT_MS_MAX = 5_000;
@@ -47,7 +47,7 @@ const SHORT_WRITE_BYTES_MAX = 128 * 1024;
 const ADMITTED_READ_BYTES_MIN = 132 * 1024;
 /** Bytes that an upload or download moves before it yields the CPU to other accounts. */
 const BYTES_PER_STEP = 48 * 1024;
-/** Body size above which a request yields the CPU to other clients before parsing it. */
+/** After reading a body larger than this, a request yields the CPU before it parses the body. */
 const SLICED_BODY_BYTES_MIN = 8 * 1024;
 /** Body chunks read between yields to other clients. Even a tiny chunk has a fixed CPU cost. */
 const PIECES_PER_SLICE = 1_024;
@@ -76,7 +76,7 @@ export class AdmissionControl {
   readonly control: FairSemaphore;
   readonly scheduler: ThreadScheduler;
   readonly downloads: FairSemaphore;
-  /** Limits running requests while accounts compete for CPU. Only admitted requests queue here. */
+  /** Permits to run, which in-flight requests also need while accounts compete for CPU. */
   readonly cpu = new FairSemaphore({ permits: CPU_PERMITS, share: CPU_SHARE_MAX });
   /**
    * Limits how many unauthenticated request bodies are read at once. POST forms, IAM and STS need
@@ -114,7 +114,7 @@ export class AdmissionControl {
     return this.scheduler.step(`${kind} ${accountOf(sender)}`);
   }
 
-  /** Wraps an authorizer to yield the CPU to other accounts, as policy evaluation may be slow. */
+  /** Wraps an authorizer so that a busy thread serves other accounts between policy evaluations. */
   slicing(authorizer: Authorizer): Authorizer {
     return {
       isAllowed: (request) => {
@@ -203,7 +203,7 @@ export class AdmissionTicket {
    * @throws StoreError CANCELLED
    */
   acquireCpu(operation = ''): Promise<void> | undefined {
-    // Contention is between accounts: a lone account is never throttled, however many keys it uses.
+    // Track contention by account, so that one account's access keys do not count as rivals.
     const { kind, canonicalId } = this.#principal;
     const account = kind === 'anonymous' ? this.sender : canonicalId;
     const isCongested = this.#admission.options.congestion.meets(account);
@@ -211,7 +211,7 @@ export class AdmissionTicket {
     return isCongested ? this.#awaitCpu(1) : undefined;
   }
 
-  /** Releases the CPU permit, once the request only waits for its client. */
+  /** Stops counting this request against the limit on concurrent CPU-bound requests. */
   releaseCpu(): void {
     this.#releaseCpu?.();
     this.#releaseCpu = null;
@@ -225,7 +225,7 @@ export class AdmissionTicket {
   }
 
   /**
-   * Wraps a body so that it is read, and then parsed, in time slices.
+   * Wraps a request body so that reading it regularly yields the thread to other requests.
    *
    * @param address the client IP, used as the scheduling key until the sender is authenticated
    */
@@ -247,7 +247,7 @@ export class AdmissionTicket {
     };
   }
 
-  /** Returns a context whose transfers and metadata calls are charged to this request. */
+  /** Wraps `context` so that transfers and metadata calls count against the requester's limits. */
   meter(context: OperationContext): OperationContext {
     const { dataPath } = context;
     const metered: DataPath = {
@@ -263,7 +263,7 @@ export class AdmissionTicket {
         );
       },
       read: async (body, range, sink, signal) => {
-        // A copy needs no download permit: its write is admitted as an upload.
+        // A server-side copy is throttled as an upload, so its read skips the download limits.
         if (this.#isCopy) return dataPath.read(body, range, sink, signal, this.sender);
         const timeout = this.#beginTransfer();
         if (range.to - range.from >= ADMITTED_READ_BYTES_MIN) {
@@ -279,7 +279,7 @@ export class AdmissionTicket {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    // Under load, let other clients run between metadata calls: one request may make a thousand.
+    // `step` precedes each metadata call. Under load, it lets other clients take their turn.
     const step = (): Promise<void> | undefined =>
       this.#admission.options.congestion.isContended()
         ? this.#admission.takeStep('call', this.sender)

@@ -2,7 +2,7 @@ import { ThreadLoad } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const SAMPLE_MS = 200;
-/** How long a sender counts as active after its last request. */
+/** How long after requests from two different clients the gateway still counts as shared. */
 const ACTIVE_MS = 60_000;
 
 /** Detects when several clients compete for a CPU-bound gateway. Only then are requests queued. */

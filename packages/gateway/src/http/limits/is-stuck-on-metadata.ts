@@ -7,9 +7,9 @@ const STUCK_READ_MS = 1_000;
 const STUCK_WRITE_MS = 4_000;
 
 /**
- * Whether a gateway cut off from the metadata service should fail a request stalled for `waitedMs`.
- * A request that was waiting before the outage is timed only from the outage's detection. Otherwise
- * even a brief outage would at once fail all requests that backpressure had delayed.
+ * Whether to fail a request stalled for `waitedMs`, when the metadata service has been silent for
+ * `unresponsiveMs`. A request that stalled before the outage is timed only from its detection.
+ * Otherwise even a brief outage would at once fail all requests that backpressure had delayed.
  */
 export function isStuckOnMetadata(
   { method }: Pick<IncomingMessage, 'method'>,

@@ -15,7 +15,7 @@ export interface Listener {
   readonly requireAccess: () => Promise<void>;
 }
 
-/** Limits and re-authorizes endless streaming responses (ListenBucketNotification). */
+/** Caps the open ListenBucketNotification streams, and ends those whose client loses access. */
 export class Listeners {
   readonly #stop = new AbortController();
   readonly #permits = new FairSemaphore({
@@ -30,9 +30,9 @@ export class Listeners {
   }
 
   /**
-   * Wraps a streaming response to recheck access before each chunk. After a denial or `close`, the
-   * stream ends cleanly, so the client reconnects and gets the error or another gateway. Any other
-   * failure breaks the connection, so that the client notices.
+   * Wraps a streaming response to recheck access before each chunk. If access is denied or this
+   * gateway stops, the stream ends cleanly. The client then reconnects, and is refused or reaches
+   * another gateway. Any other failure breaks the connection, so that the client notices.
    */
   guard(response: S3Response, listener: Listener): S3Response {
     const { body } = response;

@@ -24,8 +24,8 @@ import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 
 /**
- * Tokens that each kind of sender must leave in an account's token bucket, so that strangers cannot
- * starve the owner (L2). 1,000 stands for one second's worth of tokens.
+ * An account's rate limit is a token bucket. Other accounts (`foreign`) and anonymous callers must
+ * leave this many milliseconds' worth of tokens in it, so they cannot starve the owner (L2).
  */
 const RESERVE_MS = { owner: 0, foreign: 333, anonymous: 667 } as const;
 /**
@@ -34,12 +34,14 @@ const RESERVE_MS = { owner: 0, foreign: 333, anonymous: 667 } as const;
  */
 const DEBT_MS_MAX = 1_000;
 /**
- * A transfer takes at most this many milliseconds' worth of its bandwidth limit at once. Otherwise
- * one large chunk from another account could use up the share reserved for the bucket's owner.
+ * A transfer takes at most this many milliseconds' worth of bandwidth tokens at once, so that one
+ * large chunk cannot drain the tokens that `RESERVE_MS` sets aside for the bucket's owner.
  */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
-/** How long a throttled user must leave part of the control plane rate limit to others (L5). */
+/**
+ * How long a throttled user is denied the last third of the account's control plane tokens (L5).
+ */
 const PENALTY_MS = 1_000;
 
 interface Budget {
@@ -51,7 +53,10 @@ interface Budget {
   readonly bytes: TokenBucket;
 }
 
-/** A request's rate limits, each with the tokens (in ms of refill) that it must leave to others. */
+/**
+ * The rate limits that apply to a request. Each maps to a reserve that the request must leave in
+ * the token bucket for other senders, expressed as the ms needed to refill that many tokens.
+ */
 export type Charges = Map<Budget, number>;
 
 export interface RateLimitsOptions {
@@ -66,7 +71,7 @@ export class RateLimits {
   readonly #options: RateLimitsOptions;
   /** Token buckets by canonical account id or bucket id. Only operator-set limits add entries. */
   readonly #budgets = new Map<string, Budget>();
-  /** Until when each recently throttled user or role has a smaller burst (L5), earliest first. */
+  /** When each throttled user or role may use the full rate limit again (L5), earliest first. */
   readonly #penalties = new Map<string, number>();
   readonly #demand: Demand;
   readonly #refused: Counter<'scope' | 'name' | 'limit'>;
@@ -99,7 +104,7 @@ export class RateLimits {
     for (const budget of budgets) charges.set(budget, reserveMs);
   }
 
-  /** Counts a request to the control plane (L5). @throws StoreError OVERLOADED above the limit */
+  /** Rate-limits a management request, e.g. to IAM. @throws StoreError OVERLOADED if too many */
   admitControl(sender: Principal): void {
     const budget = this.#ofAccount(sender.canonicalId, accountOf(controlSenderOf(sender)));
     if (budget === null) return;
@@ -119,7 +124,8 @@ export class RateLimits {
 
   #charge(budgets: readonly Budget[], reserveMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
-    // Each limit is split among the workers that use it. Count as one even if we reject below.
+    // Each rate limit is divided among the worker processes that use it. Register this worker as a
+    // user first, so that it counts even if the request is rejected below.
     const shares = budgets.map((budget) => this.#claim(budget, reserveMs));
     for (const budget of budgets) {
       if (budget.requests.waitMs(nowMs - reserveMs) > 0) this.#refuse(budget, 'requestsPerSecond');
@@ -151,7 +157,11 @@ export class RateLimits {
     }
   }
 
-  /** Marks this worker process as using a rate limit, and returns its fraction of it (L4). */
+  /**
+   * Registers this worker process as a user of a rate limit, and returns its fraction of it (L4).
+   * If `reserveMs` is `RESERVE_MS.owner`, the request comes from the limit's own account, and the
+   * limit is divided only among the processes that serve that account.
+   */
   #claim({ id }: Budget, reserveMs: number): number {
     const amongAll = this.#demand.claim(id);
     return reserveMs === RESERVE_MS.owner ? this.#demand.claim(`${id}/owner`) : amongAll;

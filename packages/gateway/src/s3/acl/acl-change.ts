@@ -46,7 +46,8 @@ export async function readRequestedAcl(
         : grantsOf(requested, { resource, owner, bucketOwner: bucket.owner });
     if (ownershipOf(bucket) === 'BucketOwnerEnforced') {
       const isPrivate = requested?.kind === 'canned' && requested.name === 'private';
-      // With ACLs disabled, AWS rejects even the canned ACL `private`. Tools rely on that error.
+      // With ACLs disabled, AWS rejects even the canned ACL `private`, and tools rely on that
+      // error. So accept it only in MinIO compatibility mode.
       const isRefused = isPrivate && context.minioCompatibility !== true;
       if (isRefused || !isOwnerOnly(acl.grants, bucket.owner)) {
         throw new S3Error('AccessControlListNotSupported');

@@ -56,8 +56,7 @@ export function parseAclDocument(
   if ((textAt(root, 'Owner', 'ID') ?? owner) !== owner) throw new S3Error('AccessDenied');
   return {
     grants: grants.map(({ naming, value, permission }) => ({
-      // Do not require the owner's account to exist, so that the ACL round-trips after its
-      // deletion.
+      // Skip the lookup for the owner, whose account may have been deleted.
       grantee:
         naming === 'id' && value === owner
           ? { type: 'canonical-user', canonicalId: owner }

@@ -33,7 +33,7 @@ export const createBucket: Operation = {
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'optional');
     const region = context.minioCompatibility === true ? null : context.region;
     const tagging = parseBucketDocument(document, region);
-    // The pipeline has already authorized ACL and similar headers, but not the tags in the body.
+    // Authorize again now that the body is parsed, because policies may test the bucket's tags.
     await requireCreation(name, tagging, request);
 
     const all = tagging === null ? configurations : { ...configurations, tagging };

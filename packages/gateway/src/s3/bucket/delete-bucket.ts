@@ -57,7 +57,7 @@ async function hasObjects(
   return pages.some((page) => page.entries.length > 0);
 }
 
-/** Fences the bucket against writes in all index groups. Returns true if it has no versions. */
+/** Blocks writes to the bucket for deletion attempt `mark`. Returns true if it has no versions. */
 async function fenceBucket(
   { bucketId }: BucketRecord,
   mark: number,
@@ -70,9 +70,9 @@ async function fenceBucket(
 }
 
 /**
- * Rolls back the bucket deletion attempt `mark`: first cancels it, then unblocks writes. The order
- * matters: a concurrent DeleteBucket that shares the attempt may have found the bucket empty, and
- * must not be able to remove it once writes resume.
+ * Cancels the bucket deletion attempt numbered `mark`, and only then unblocks writes. A concurrent
+ * DeleteBucket may be using the same number, and may have found the bucket empty. It must not be
+ * able to remove the bucket once writes resume.
  */
 async function rollBack(
   bucket: BucketRecord,
@@ -84,7 +84,10 @@ async function rollBack(
   await inEachGroup(context, (group) => context.metadata.index(group, 'FenceBucket', args));
 }
 
-/** True if the bucket retains deleted versions for recovery, but has none. Block writes first. */
+/**
+ * True if the bucket is configured to keep deleted versions recoverable, but holds none now. The
+ * caller must have blocked writes to the bucket, or the answer could become stale.
+ */
 async function hasEmptyWindow(bucket: BucketRecord, context: OperationContext): Promise<boolean> {
   const { settings } = context.view.map();
   if (!hasApplyVersion(settings, METADATA_CHARGES_SINCE) || windowMsOf(bucket, context.view) === 0)
@@ -108,7 +111,7 @@ async function remove(
     });
   } catch (error) {
     if (!hasCode(error, 'INVALID_ARGUMENT')) throw error;
-    // A concurrent DeleteBucket found an object, and cancelled the deletion for both requests.
+    // A concurrent DeleteBucket found an object, and cleared the bucket's "being deleted" mark.
     await rollBack(bucket, mark, context);
     throw notEmpty(bucket, true);
   }
@@ -131,7 +134,7 @@ async function markDeleting(
 async function abortUploads(bucket: BucketRecord, context: OperationContext): Promise<void> {
   const { bucketId } = bucket;
   await inEachGroup(context, async (group) => {
-    // No cursor is needed: aborted uploads disappear from the listing.
+    // Always list from the start, because the loop below removes every upload that it lists.
     const args = { bucketId, prefix: '', after: null, limit: UPLOADS_PAGE_LENGTH };
     let isTruncated = true;
     while (isTruncated) {

@@ -14,8 +14,8 @@ const PING = '{"Records":null}\n';
 const BUCKET_EVENTS = ['s3:BucketCreated:*', 's3:BucketRemoved:*'];
 
 /**
- * MinIO's API for streaming a bucket's events as JSON lines. The first line is a ping, and every
- * later change is delivered. See docs/operations/bucket-events.md.
+ * MinIO's API for streaming a bucket's events as JSON lines. A first line without events tells the
+ * client that all changes from then on will be delivered. See docs/operations/bucket-events.md.
  *
  * @see https://github.com/minio/minio/blob/master/cmd/listen-notification-handlers.go
  */

@@ -99,7 +99,7 @@ export function deleteOperation(name: string, configuration: BucketConfiguration
   };
 }
 
-/** Reads a configuration body. @throws S3Error MissingRequestBodyError, and as `readDocument` */
+/** Like `readDocument`, but throws S3Error MissingRequestBodyError for an empty body. */
 export async function readConfiguration(
   request: S3Request,
   bytesMax = CONFIGURATION_BYTES_MAX,

@@ -43,7 +43,7 @@ export function requireShape(found: XmlElement, shape: ElementShape): void {
   }
   const { kind, members } = shape;
   const children = childrenOf(found, Object.keys(members));
-  // Validate children first: an unsupported one in place of a required one must give 501, not 400.
+  // Validate children before counting them, so NotImplemented takes precedence over MalformedXML.
   for (const child of children) {
     const member = lookUp(members, child.name);
     if (member !== undefined) requireShape(child, member);
@@ -88,7 +88,7 @@ export function unimplemented(reason: string): ElementShape {
   return { kind: 'unimplemented', reason };
 }
 
-/** Schema of an optional integer element. Callers check the range, for specific errors. */
+/** Schema of an optional integer element. Callers must check the range themselves. */
 export const INTEGER = text(/^\s*-?\d{1,15}\s*$/);
 export const ANY_TEXT = text(/^[^]{0,1024}$/);
 /** Schema of a text element of any length. Callers enforce their own limits. */

@@ -151,7 +151,7 @@ export function parseCustomerKey(
   throw refusal('The calculated MD5 hash of the key did not match the hash that was provided.');
 }
 
-/** Throws InvalidArgument for SSE headers, which only object creation may send (E-3). */
+/** Rejects SSE-S3 and SSE-KMS headers with InvalidArgument, for requests that create no object. */
 export function refuseEncryptionChoice(headers: Headers): void {
   for (const name of [SSE, KEY_ID, CONTEXT]) {
     const value = headers.get(name);

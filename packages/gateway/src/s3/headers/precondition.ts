@@ -23,7 +23,8 @@ export type ConditionName =
 /** Parses the `If-*` headers. For a copy source, `prefix` is `x-amz-copy-source-`. */
 export function parseReadConditions(headers: Headers, prefix = '') {
   return {
-    // An empty If-Match fails CopyObject, but GET and HEAD ignore it, as tensorstore sends one.
+    // An empty If-Match on a copy source fails the request. GET and HEAD (no `prefix`) ignore an
+    // empty one, because the tensorstore client sends it.
     ifMatch: (prefix === '' ? parseEntityTags : parseIfMatch)(headers.get(`${prefix}if-match`)),
     ifNoneMatch: parseEntityTags(headers.get(`${prefix}if-none-match`)),
     ifModifiedSinceMs: parseHttpDate(headers.get(`${prefix}if-modified-since`)),

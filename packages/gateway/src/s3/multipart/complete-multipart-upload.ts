@@ -74,8 +74,8 @@ export const completeMultipartUpload: Operation = {
     const named = parseCompletion(document);
 
     const stored = await storedParts(location, named, request, context);
-    // No upload may mean a retry after success. Skip the preconditions then, because the object
-    // that the first attempt created would fail them (M-6).
+    // If the upload is gone, this may be a retry of a completion that succeeded. Skip these checks
+    // then: the object that it created would fail a precondition such as If-None-Match (M-6).
     if (stored !== null) {
       requireUploader(stored.upload, location, request);
       if (parseCustomerKey(request) !== null)

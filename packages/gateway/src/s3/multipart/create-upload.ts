@@ -14,8 +14,8 @@ import { newUploadId, uploadIdFrom } from '../upload-id';
 type UploadDraft = Omit<IndexCommands['CreateUpload']['args']['upload'], 'uploadId'>;
 
 /**
- * Replication derives upload ids from the version, so that a retry resumes the same upload. The id
- * of an ended upload is blocked for a day, so this many are tried, and then a random one.
+ * How many deterministic ids a replicated multipart upload tries before it takes a random one.
+ * Several are needed, as the id of a completed or aborted upload cannot be reused for a day.
  */
 const ENDED_UPLOADS_MAX = 16;
 
@@ -60,8 +60,8 @@ function replicaUploadId(
   { versionId, sequence, lastModifiedMs, isRepair }: ReplicaOrigin,
   ended: number,
 ): string {
-  // Hash `isRepair` too, so that `verify --repair` never resumes an ordinary upload: only an upload
-  // created as a repair may recreate a deleted replica (R-27).
+  // `isRepair` is part of the upload id, so that `verify --repair` never resumes an ordinary
+  // upload. Only an upload created as a repair may recreate a deleted replica (R-27).
   const name = [versionId, sequence, ended, isRepair].join(' ');
   return uploadIdFrom(lastModifiedMs, createHash('sha256').update(name).digest());
 }

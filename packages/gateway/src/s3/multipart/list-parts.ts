@@ -30,7 +30,7 @@ export const listParts: Operation = {
     const afterPartNumber = parseCount(query, 'part-number-marker', 0);
     const location = await requireObject(request, context);
 
-    // Query also for an empty page, to find out whether the upload exists.
+    // Query even if `max-parts` is 0, to find out whether the upload exists.
     const args = {
       ...location.address,
       uploadId,

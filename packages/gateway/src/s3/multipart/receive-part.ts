@@ -20,7 +20,7 @@ export async function receivePart(
   const { upload, source } = part;
   refuseEncryptionChoice(request.headers);
   await requireOnlyRepeats(upload, { location, request, context });
-  // An SSE-C replica arrives as ciphertext, with the algorithm header but no key.
+  // Expect no SSE-C key for a part that another region replicates here as ciphertext.
   const customerKey =
     isCiphertext(upload) || source.declared !== undefined ? null : parseCustomerKey(request);
   return storePart(location, { customerKey, ...part }, request, context);

@@ -109,7 +109,7 @@ function isSameAcl(
   return requested.owner === owner && requested.acl === acl;
 }
 
-/** Whether the algorithm matches the upload's, or that of the part's own checksum (KC-6). */
+/** True if the checksum algorithm `value` is the upload's, or one this request uses (KC-6). */
 function isSameAlgorithm(value: string, upload: Begun, { request }: Step): boolean {
   const header = `x-amz-checksum-${value.toLowerCase()}`;
   return (

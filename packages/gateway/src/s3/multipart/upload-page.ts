@@ -71,7 +71,7 @@ export async function uploadPage(
     }
     if (isSkipping) continue;
     if (merged.next === null) return { uploads, commonPrefixes, next: null };
-    // An index group hit its page byte limit. Return a short page, to bound memory.
+    // A short batch that is not the last has hit a byte limit. End the page, to bound memory.
     if (merged.entries.length < pageLength) return { uploads, commonPrefixes, next: last };
   }
 }

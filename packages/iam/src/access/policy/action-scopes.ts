@@ -15,9 +15,9 @@ export function scopesOf(pattern: string): readonly ActionScope[] {
   const { starts, guards, all, positions, ends } = (bits ??= bitsOfNames());
   let reached = starts;
   for (const character of pattern) {
-    // `reached` has a bit for each position in each action name. `*` can skip to any later
-    // position: subtracting from the guard bit above each name sets the bits after its first
-    // reached one.
+    // `reached` has one bit per position in each action name, set if the pattern so far can end
+    // there. `guards` has one extra bit above each name. `*` can skip ahead, so the subtraction
+    // borrows from that bit to set all of the name's bits above its lowest set one.
     if (character === '*') reached = (reached | (guards - reached)) & all;
     else reached = (reached & (positions.get(character) ?? 0n)) << 1n;
   }

@@ -9,9 +9,9 @@ import type { ActionScope } from './s3-actions';
 import { S3_CONDITION_KEYS } from './s3-actions';
 
 /**
- * Parses the policy of a PutBucketPolicy request, with the checks that need the bucket (P-4).
+ * Parses the policy of a PutBucketPolicy request, and validates it for this bucket (P-4).
  *
- * @param isKnown whether the principal exists. Everybody, services and providers always do.
+ * @param isKnown tells if a principal exists. Must accept `*`, services and identity providers.
  * @throws S3Error MalformedPolicy
  */
 export function parseBucketPolicy(

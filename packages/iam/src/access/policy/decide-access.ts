@@ -11,7 +11,7 @@ export interface AccessCase {
   /** Policies of the session. Each of them must allow the action. */
   readonly session: readonly PolicyDocument[];
   readonly bucketPolicy: PolicyDocument | null;
-  /** The resource's ARN under the bucket's former name, if the bucket policy still uses that. */
+  /** The ARN to match the bucket policy against, if that was written for an earlier bucket name. */
   readonly policyResource?: string | undefined;
   /** RestrictPublicBuckets is on, and the bucket's policy is public (P-5). */
   readonly isRestricted: boolean;
@@ -19,13 +19,13 @@ export interface AccessCase {
   readonly isBucketOwner: boolean;
   /** The caller's account owns the target: the bucket, or the object in it. */
   readonly isOwner: boolean;
-  /** The bucket's owner owns the target, so the bucket's policy can allow access to it. */
+  /** The bucket's owner also owns the requested resource, so the bucket policy can grant access. */
   readonly isBucketOwners: boolean;
   /** The caller initiated the target multipart upload, and so needs no policy for it (M-16). */
   readonly isInitiator: boolean;
-  /** Whom an ACL, or having initiated the upload, gives access: the caller, its account or none. */
+  /** Who has access by an ACL or as the upload's initiator: the caller, its account or neither. */
   readonly grant: PrincipalMatch;
-  /** False if the ACL of the bucket or object does not grant this action even to its owner. */
+  /** False if the target's ACL withholds this action from the account that owns the target. */
   readonly isOwnerGranted: boolean;
 }
 
@@ -37,11 +37,11 @@ const POLICY_ACTIONS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Decides access (P-1). An explicit deny in any policy wins. Boundary and session policies must
- * allow the action too, and no other policy can replace their allow.
+ * Decides access (P-1). An explicit deny in any policy wins. The caller's permissions boundary and
+ * session policies, if any, must each allow the action.
  *
- * After that, a caller from the owner's account needs one allow: from the account's own policies,
- * or from a resource rule that names the caller. A cross-account caller needs both.
+ * After that, a caller from the resource owner's account needs an allow from either its identity
+ * policies, or a bucket policy or ACL that names it. A cross-account caller needs both.
  */
 export function decideAccess(access: AccessCase): boolean {
   const { query, identity } = access;
@@ -66,9 +66,7 @@ function isWithinLimits(access: AccessCase): boolean {
   return limits.every((each) => evaluatePolicy(each, query) === 'allow');
 }
 
-/**
- * Returns the bucket policy's verdict. An allow counts only if the bucket's owner owns the target.
- */
+/** Returns the bucket policy's verdict. It cannot allow access to another account's object. */
 function bucketVerdict(access: AccessCase): PolicyVerdict {
   const { bucketPolicy, query, isBucketOwner, isBucketOwners } = access;
   if (bucketPolicy === null) return 'none';

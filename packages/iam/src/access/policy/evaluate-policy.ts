@@ -17,7 +17,7 @@ export interface PolicyQuery {
   readonly context: VariableSource;
   /** The names by which a policy may refer to the caller. Null for policies without principals. */
   readonly names: PrincipalNames | null;
-  /** A cache of matching statements, shared by queries that differ only in their resource. */
+  /** Caches which statements match the caller and action, for reuse with other resources. */
   readonly known?: OpenStatements;
 }
 
@@ -34,7 +34,7 @@ interface OpenStatement {
   readonly conditions: readonly Condition[];
 }
 
-/** Each policy's statements that match a request's caller and action, on whatever resource. */
+/** Each policy's statements that match the caller and action. Resources are not checked yet. */
 export type OpenStatements = Map<PolicyDocument, readonly OpenStatement[]>;
 
 /** Evaluates one policy. An explicit deny wins over every allow, in any order. */
@@ -98,10 +98,11 @@ function concernsTarget(
   { verdict, resource, conditions }: OpenStatement,
   query: PolicyQuery,
 ): boolean {
-  // A null resource asks if any resource could be allowed, so assume that only allows match.
+  // A null resource asks "could any resource be allowed?", so every Allow matches and no Deny.
   if (query.resource === null) return verdict !== 'deny';
   if (resource !== null) {
-    // A renamed bucket's old names still match a Deny's Resource and an Allow's NotResource.
+    // A match restricts access in a Deny's Resource or an Allow's NotResource. There, also match a
+    // bucket's former names, so that renaming it does not lift the restriction.
     const isRestriction = (verdict === 'deny') !== resource.isNegated;
     const isListed =
       lists(resource, query.resource, query.context) ||

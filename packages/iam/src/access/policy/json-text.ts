@@ -55,7 +55,7 @@ export function replaceStrings(
   text: string,
   replace: (value: string, path: readonly string[]) => string,
 ): string {
-  /** For each open object, the member that is being read. Null for an array. */
+  /** The path to the current JSON token: a member name per enclosing object, null per array. */
   const open: (string | null)[] = [];
   let replaced = '';
   let copied = 0;

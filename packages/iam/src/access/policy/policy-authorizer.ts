@@ -35,7 +35,7 @@ export interface PolicyAuthorizerOptions {
   readonly region: string;
 }
 
-/** The rules that apply to one request, before the object is looked up. */
+/** The policies and ACL settings that apply to one request, known before the object is read. */
 interface Applicable {
   readonly request: AccessRequest;
   /** The IAM action, in lower case. */
@@ -57,8 +57,8 @@ interface Stored {
 const NOTHING_STORED: Stored = { object: null, upload: null };
 
 /**
- * Actions whose resource owner is the object's owner, who may differ from the bucket's. Creating
- * and deleting a version (`BUCKET_AFFAIRS`) are exceptions: they use the bucket's owner.
+ * Actions that are authorized against the object's owner, who may differ from the bucket's. Those
+ * in `BUCKET_AFFAIRS` match this pattern too, but are authorized against the bucket's owner.
  */
 const OBJECT_ACTION = /^s3:(?:get|put|delete|restore|list|update)object/;
 const BUCKET_AFFAIRS: ReadonlySet<string> = new Set([
@@ -202,8 +202,8 @@ export class PolicyAuthorizer implements Authorizer {
   }
 
   /**
-   * Returns the request's cache of the policy statements that match its caller and action. A check
-   * with its own `conditions` gets an empty cache, because those can change which statements match.
+   * Returns a per-HTTP-request cache of the policy statements that match `principal` and `action`.
+   * Extra `conditions` can change what matches, so with those it returns a new, empty cache.
    */
   #openStatements({ principal, action, facts, conditions }: AccessRequest): OpenStatements {
     if (conditions !== undefined) return new Map();
@@ -246,7 +246,7 @@ export class PolicyAuthorizer implements Authorizer {
   }
 }
 
-/** Fast path: true if an account's root uses its own resources and only ownership matters. */
+/** True if an account's root user accesses its own resources, and no policy or ACL applies. */
 function isPlainlyOwn({ principal, target }: AccessRequest): boolean {
   if (principal.kind !== 'root') return false;
   if (principal.session !== null && principal.session.policies.length > 0) return false;
@@ -265,7 +265,8 @@ function isRenamed({ firstName, laterNames }: BucketRecord): boolean {
 
 function needsObject(applicable: Applicable): boolean {
   const { request, identity, session, bucketPolicy, action, aclRule, hasAcls } = applicable;
-  // The owner of a bucket may delete everything in it, whoever wrote it.
+  // An ACL lets a grantee delete only its own objects, so the object's owner must be looked up.
+  // That is needed only in another account's bucket: a bucket's owner may delete anything.
   const isOthers = request.target.bucket?.owner !== request.principal.canonicalId;
   const policies = [
     ...(identity?.policies ?? []),

@@ -24,7 +24,7 @@ export interface PolicyPattern {
   /** True if the pattern is `prefix` followed by a single `*`. */
   readonly isPrefix: boolean;
   readonly hasVariable: boolean;
-  /** The pieces between `*` wildcards. Null for `text`, `text*` and patterns with `${…}`. */
+  /** The pattern split at each `*`. Null if `literal`, `isPrefix` or `hasVariable` is set. */
   readonly runs: readonly PatternRun[] | null;
 }
 
@@ -83,7 +83,7 @@ function partsOf(source: string, options: PatternOptions): readonly Part[] {
   return parts;
 }
 
-/** Parses `aws:username` or `aws:username, 'nobody'`. */
+/** Parses a policy variable with an optional default value, as in `aws:username, 'nobody'`. */
 function parseVariable(text: string): Part {
   const [, key = text, fallback = null] = /^([^,]+),\s*'(.*)'\s*$/.exec(text) ?? [];
   return { kind: 'variable', key: key.trim().toLowerCase(), fallback };
@@ -102,7 +102,7 @@ export function matchesPattern(
   return runs !== null && searchedText(value).matches(runs);
 }
 
-/** True when no text can match, because a variable has no value. */
+/** True if a policy variable in the pattern has no single value, so that nothing matches. */
 export function isUnresolved(pattern: PolicyPattern, variables: VariableSource): boolean {
   return pattern.hasVariable && resolvePattern(pattern, variables) === null;
 }
@@ -153,7 +153,7 @@ function runsOf(parts: readonly Part[], variables: VariableSource): readonly Pat
   return runs;
 }
 
-/** The last indexed text, cached because many patterns in a row are matched against it. */
+/** Caches the search index of the last text, as many patterns in a row are matched against it. */
 let latest = new SearchedText('');
 
 function searchedText(text: string): SearchedText {

@@ -1,4 +1,3 @@
-/** The kind of resource that an S3 action applies to. */
 export type ActionScope = 'service' | 'bucket' | 'object';
 
 /** The object actions in AWS's S3 service reference, for rejecting misspelt ones (P-4). */

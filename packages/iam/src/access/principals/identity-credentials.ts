@@ -43,7 +43,7 @@ export interface IdentityCredentialOptions {
   };
 }
 
-/** Finds the access keys of roots and users, and temporary credentials, in the current view. */
+/** Resolves access keys and session tokens to credentials, using the cached IAM records. */
 export function identityCredentialStore(options: IdentityCredentialOptions): CredentialStore {
   const { view } = options;
   let [snapshot, revocations] = [view.identities(), options.revocations()];
@@ -51,7 +51,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // A new map object may hold new credential revocations, unless it and the old one are empty.
+    // Clear the credential cache whenever the revocations may have changed.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
     if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];
@@ -172,7 +172,10 @@ function holderOf(
   return role?.roleId === roleId ? principalOfRole(account, role, sessionName, session) : null;
 }
 
-/** Resolves a session token, if the key that obtained it is valid. @throws S3Error InvalidToken */
+/**
+ * Resolves an STS session token, which is valid only as long as the access key that requested it.
+ * @throws S3Error InvalidToken
+ */
 function sessionCredential(
   accessKeyId: string,
   sessionToken: string,

@@ -9,8 +9,8 @@ import type { AccessKeyRecord, Lineage, RevocationRecord } from '@azimuth/record
 export type Revocations = ReadonlyMap<string, RevocationRecord>;
 
 /**
- * A credential lists the ARNs and key ids of each principal from which it derives. To bound its
- * size, only this many of the oldest and of the newest are kept per principal.
+ * A credential records each principal from which it derives, with that principal's aliases (ARNs
+ * and key ids). A long alias list keeps only this many entries from its start and from its end.
  */
 const ALIASES_PER_END = 4;
 
@@ -24,15 +24,16 @@ export function isRevoked(lineage: Lineage, revocations: Revocations): boolean {
   });
 }
 
-/** The ids of a principal's own access keys that are currently revoked. */
+/** The access key ids listed in a principal's revocations, except in those that were undone. */
 export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
   return record?.revocations.flatMap(({ keyIds, isUndone }) => (isUndone ? [] : keyIds)) ?? [];
 }
 
 /**
  * Returns the entries that record a principal as the creator of a new credential, so that revoking
- * the principal revokes the credential too. Revocations that have already been lifted do not apply;
- * `generation` counts them. Omit `revocations` for a session from release 1.0.
+ * the principal revokes the credential too. Each entry's `generation` is the number of the
+ * principal's past revocations that are no longer in force; the credential is exempt from those.
+ * Omit `revocations` for a session from release 1.0.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];
@@ -44,7 +45,7 @@ export function ownLineage(entityId: string, claims: Claims, revocations?: Revoc
   });
 }
 
-/** Adds `aliases` (ARNs and access key ids) to the user or role in a result of `ownLineage`. */
+/** Records other names (ARNs, access key ids) for the user or role that is first in `own`. */
 export function withAliases(own: Lineage, aliases: readonly string[]): Lineage {
   return own.map((entry, at) => (at === 0 ? { ...entry, aliases } : entry));
 }
@@ -55,8 +56,9 @@ export function lineageOfKey({ lineage, webIdentity }: AccessKeyRecord): Lineage
 }
 
 /**
- * Deduplicates the principals from which a credential derives, so that key rotation and role
- * chaining do not grow the list. Check `isRevoked` first: merging can hide a revoked entry.
+ * Merges duplicates in a credential's chain of creators, so that key rotation and role chaining do
+ * not grow it. Check `isRevoked` first: a merge keeps only a principal's newest entry, so a
+ * revocation that covers only an older one would be missed afterwards.
  */
 export function compactLineage(lineage: Lineage): Lineage {
   const byId = new Map<string, Lineage[number]>();

@@ -12,7 +12,7 @@ export interface Principal {
   readonly kind: 'anonymous' | 'root' | 'user' | 'assumed-role';
   /** The 12-digit account id; empty for anonymous requests. */
   readonly accountId: string;
-  /** 64 hexadecimal digits: the id of the principal's account as an owner. */
+  /** The account's S3 canonical user id (64 hex digits), which names it in ACLs and as an owner. */
   readonly canonicalId: string;
   /** Name of the account, as it is shown for owners. */
   readonly displayName: string;
@@ -30,7 +30,7 @@ export interface Principal {
   readonly session: PrincipalSession | null;
   /** The access key that signed the request. Absent for temporary credentials. */
   readonly accessKeyId?: string;
-  /** The principals whose revocation ends this credential, its own included. */
+  /** This principal and those that created its credential. Revoking any invalidates it. */
   readonly lineage?: Lineage | undefined;
   /** The long-term key that signed the request, or that began its chain of sessions. */
   readonly sourceKey?: { readonly accessKeyId: string; readonly secretHash: string } | undefined;
@@ -84,7 +84,7 @@ export function rootOfAccount(account: AccountNames): Principal {
   };
 }
 
-/** The IAM path of the users with which other regions replicate objects to this one. */
+/** Other regions send us replicas as IAM users under this path. */
 const REPLICATION_PATH = '/replication/';
 
 /** True for a user with which another region sends replicas. */

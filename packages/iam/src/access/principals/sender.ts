@@ -5,7 +5,7 @@ import type { BucketRecord } from '@azimuth/records';
 import { entityIdOf } from './principal';
 import type { Principal } from './principal';
 
-/** Anonymous requests get their fair share under this prefix plus the bucket owner's id. */
+/** Prefix of the fair-queuing id of anonymous requests. The bucket owner's id follows it. */
 export const ANONYMOUS_SENDER = 'anonymous/';
 
 /**

@@ -63,7 +63,7 @@ export function wrapTokenKey({ secret, ...key }: SessionKey, rootKey: Buffer): T
   return { ...key, sealedSecret: encryptText(rootKey, `token-key:${key.keyId}`, secret) };
 }
 
-/** Decrypts a key for session tokens. Null after a root key rotation, which ends its sessions. */
+/** Decrypts a key for session tokens. Null if another root key encrypted it. */
 export function unwrapTokenKey(
   { sealedSecret, ...key }: TokenKeyRecord,
   rootKey: Buffer,

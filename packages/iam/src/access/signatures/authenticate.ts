@@ -78,7 +78,7 @@ export class Authenticator {
   readonly #credentials: CredentialStore;
   readonly #region: string;
   readonly #otherRegions: ExpectedScope['otherRegions'];
-  /** `#otherRegions` plus us-east-1, which clients sign for before they know the region. */
+  /** The regions besides ours that a client may sign for if it does not know ours yet. */
   readonly #defaultRegions: ExpectedScope['otherRegions'];
   readonly #options: AuthenticatorOptions;
   readonly #signingKeys = new SigningKeyCache();
@@ -93,12 +93,12 @@ export class Authenticator {
     this.#options = options;
   }
 
-  /** Treats a request as signed with `credential`. For the console, which verifies sessions. */
+  /** Treats a request as signed with `credential`, after the web console has authenticated it. */
   vouchFor(head: RequestHead, credential: CredentialName): void {
     this.#vouched.set(head, credential);
   }
 
-  /** True when the credential of an authenticated sender has become invalid since. */
+  /** True if the credential with which `principal` authenticated earlier is no longer valid. */
   isRevoked(principal: Principal): boolean {
     return this.#credentials.isRevoked?.(principal) === true;
   }

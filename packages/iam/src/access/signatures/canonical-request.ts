@@ -6,7 +6,7 @@ const SIGNATURE_PARAMETER = 'X-Amz-Signature';
 /**
  * Returns the text that a SigV4 signature covers, from the request as it arrived.
  *
- * @param unsorted a parameter whose values stay in the order in which they came
+ * @param unsorted a repeated query parameter whose values the client signed without sorting them
  */
 export function canonicalRequest(
   head: RequestHead,
@@ -23,7 +23,7 @@ export function canonicalRequest(
   return `${head.method}\n${path}\n${query}\n${headerLines}\n${signedHeaders.join(';')}\n${payloadHash}`;
 }
 
-/** The SigV4 canonical query: all but the signature, byte-sorted by encoded name, then value. */
+/** Builds the SigV4 canonical query. Values of the parameter named `unsorted` keep their order. */
 export function canonicalQuery(parameters: readonly RawParameter[], unsorted?: string): string {
   if (parameters.length === 0) return '';
   const encoded: [string, string][] = [];

@@ -20,7 +20,7 @@ export interface ExpectedScope {
   readonly otherRegions: readonly string[] | 'any';
 }
 
-/** Checks the credential scope (G-2). @throws S3Error as `malformedScope` builds it */
+/** Checks the SigV4 credential scope (G-2). @throws S3Error if it is malformed or unexpected */
 export function requireScope(
   mechanism: AuthMechanism,
   scope: CredentialScope,

@@ -62,9 +62,9 @@ const SIGNED_PARAMETERS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Parameters that select an operation or its target, and that are newer than Version 2. They must
- * be signed too (G-21), or the holder of a URL for PutObject could append `&retention`. `list-type`
- * is absent because both listings need the same permission and return the same keys.
+ * Query parameters that select an operation or its target, but postdate the SigV2 specification.
+ * They must be signed too (G-21), or a presigned PutObject URL could be used with `&retention`.
+ * `list-type` is exempt: ListObjects V1 and V2 need the same permission and return the same keys.
  */
 const NEWER_SELECTORS: Readonly<Record<'object' | 'other', ReadonlySet<string>>> = {
   object: new Set([
@@ -192,7 +192,7 @@ export function isSignatureV2(signed: SignatureV2, head: RequestHead, secretKey:
   return isSignedByV2(withSlash, signature, secretKey);
 }
 
-/** Compares the signature of a text that is signed as it is, such as the policy of a POST form. */
+/** True if `signature` is the SigV2 signature of `text`. Compares in constant time. */
 export function isSignedByV2(text: string, signature: string, secretKey: string): boolean {
   const expected = createHmac('sha1', secretKey).update(text, 'latin1').digest('base64');
   // Hash both signatures, because `timingSafeEqual` needs inputs of equal length.

@@ -4,7 +4,7 @@ export const ALGORITHM = 'AWS4-HMAC-SHA256';
 export const EMPTY_SHA256 = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 const SIGNING_KEYS_MAX = 1024;
 
-/** `accessKeyId/date/region/service/terminal`. A signing key is valid only for the last four. */
+/** The parts of a SigV4 `Credential` value. `terminal` is normally `aws4_request`. */
 export interface CredentialScope {
   readonly accessKeyId: string;
   readonly date: string;

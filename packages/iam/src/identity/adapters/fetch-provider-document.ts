@@ -45,7 +45,7 @@ export type FetchProviderDocument = (url: string, rules: FetchRules) => Promise<
  */
 export const fetchProviderDocument: FetchProviderDocument = async (text, rules) => {
   const url = new URL(text);
-  // Always wait for the DNS lookup, because it occupies a thread of Node.js until it ends.
+  // No timeout for the DNS lookup: it cannot be cancelled, and would still occupy a Node.js thread.
   const endpoint = await endpointOf(url, rules);
   const deadlineMs = systemClock.monotonicMs() + FETCH_TIMEOUT_MS;
   const leftMs = (): number => Math.max(0, deadlineMs - systemClock.monotonicMs());
@@ -63,7 +63,7 @@ export const fetchProviderDocument: FetchProviderDocument = async (text, rules) 
 
 type Endpoint = Awaited<ReturnType<typeof endpointOf>>;
 
-/** Looks the name up only once, so that we connect only to addresses that were checked. */
+/** Resolves the URL's host and pins the addresses that `rules` allow, to prevent DNS rebinding. */
 async function endpointOf(url: URL, rules: FetchRules) {
   const { protocol, username, password } = url;
   const name = url.hostname.replace(/^\[(.*)\]$/, '$1');

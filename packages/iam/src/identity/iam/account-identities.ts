@@ -95,12 +95,12 @@ export class AccountIdentities {
     return key?.accountId === this.accountId ? key : null;
   }
 
-  /** True for a key of any account, because key ids are unique in the cluster. */
+  /** True if this access key id exists in any account, not only in this one. */
   hasAccessKey(accessKeyId: string): boolean {
     return this.#snapshot.get('access-key', accessKeyId) !== null;
   }
 
-  /** Returns the change that creates or replaces the record. */
+  /** Builds, but does not commit, a change that creates or replaces the record. */
   put(record: OwnedRecord): IdentityChange {
     assert(record.accountId === this.accountId, 'a change of another account');
     return { ...addressOf(record), record };

@@ -182,7 +182,7 @@ function invalid(reason: string): StoreError {
   return new StoreError('INVALID_ARGUMENT', { identities: reason });
 }
 
-/** Throws if a declared identity refers to an IAM group or managed policy that does not exist. */
+/** Throws if the identities file refers to an IAM group or managed policy that does not exist. */
 function requireReferences({ accounts }: DeclaredIdentities): void {
   for (const each of accounts) {
     const groups = new Set(each.groups.map((one) => one.name.toLowerCase()));

@@ -55,10 +55,11 @@ export function done(...changes: readonly IdentityChange[]): IamOutcome {
 }
 
 /**
- * Returns the principals behind the caller's credentials, to store with a new access key or trust
- * policy. Revoking any of them then also revokes that key or policy.
+ * Returns the caller and the chain of principals that created its credentials, to store with a new
+ * access key or trust policy. Revoking any of them then also revokes that key or policy.
  *
- * @param timeMs the creation time; null if a revocation must apply regardless of the key's age
+ * @param timeMs when the key or policy is created. A revocation covers only what was created since
+ *   a given time; null makes it apply whatever that time is.
  * @throws QueryError LimitExceeded if there are too many principals to store them all
  */
 export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {

@@ -58,7 +58,7 @@ export function tagsOf(parameters: QueryParameters): Readonly<Record<string, str
     if (key.toLowerCase().startsWith('aws:')) {
       throw new QueryError('InvalidInput', 'Tag keys must not begin with aws:.');
     }
-    // A condition on `aws:RequestTag/team` would see only one of `team` and `Team`.
+    // Reject keys that differ only in case, because policy conditions could not tell them apart.
     if (tags.has(key.toLowerCase())) {
       throw new QueryError(
         'InvalidInput',

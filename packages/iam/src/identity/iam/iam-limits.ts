@@ -1,6 +1,6 @@
 import type { TextRule } from '../query/query-parameters';
 
-/** Quotas of an account, as on AWS. `GetAccountSummary` reports most of them. */
+/** This and the following quotas match AWS IAM's. */
 export const POLICIES_MAX = 1_500;
 export const OIDC_PROVIDERS_MAX = 100;
 export const ACCESS_KEYS_PER_USER_MAX = 2;

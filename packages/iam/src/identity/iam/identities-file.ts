@@ -31,7 +31,7 @@ export interface IdentitiesFileOptions {
 export class IdentitiesFile {
   readonly #options: IdentitiesFileOptions;
   readonly #abort = new AbortController();
-  /** The identities that are not committed yet. Null when the cluster has the newest ones. */
+  /** The accounts and users read from the file, until committed to the cluster; then null. */
   #pending: DeclaredIdentities | null;
   #seen: string;
   #failures = 0;

@@ -3,11 +3,11 @@ import { FairSemaphore, hasCode, StoreError } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
-/** Maximum queued identity changes per sender. */
+/** The most IAM changes that one caller may have queued. */
 const WAITING_MAX = 256;
 /** Maximum attempts to plan and commit a change that conflicts with concurrent ones. */
 const ATTEMPTS_MAX = 8;
-/** How long we wait until the view of this gateway contains a committed revision. */
+/** How long to wait for a committed IAM change to appear in this gateway's cache. */
 const SEEN_TIMEOUT_MS = 5_000;
 
 interface CommitterOptions {
@@ -16,7 +16,7 @@ interface CommitterOptions {
   readonly clock: Clock;
 }
 
-/** Serializes a gateway's IAM changes so that they never conflict. Callers take turns. */
+/** Commits a gateway's IAM changes one at a time, so that they do not conflict with each other. */
 export class IdentityCommitter {
   readonly view: CommitterOptions['view'];
   readonly #options: CommitterOptions;
@@ -64,7 +64,7 @@ export class IdentityCommitter {
     }, sender);
   }
 
-  /** Waits until the view has `revision`. @throws StoreError UNAVAILABLE on timeout */
+  /** Waits for the IAM cache to reach `revision`. @throws StoreError UNAVAILABLE on timeout */
   async #waitForRevision(revision: number, signal: AbortSignal): Promise<void> {
     const { view, clock } = this.#options;
     const deadlineMs = clock.monotonicMs() + SEEN_TIMEOUT_MS;

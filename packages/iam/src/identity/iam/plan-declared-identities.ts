@@ -48,7 +48,8 @@ export function planDeclaredIdentities(
   const changes = [...desired.values()].filter(
     ({ kind, name, record }) => !isDeepStrictEqual(snapshot.get(kind, name), record),
   );
-  // Remove first: if only some changes are applied, no new user may inherit old access keys.
+  // Removals go first, because only a prefix of this list may get applied. Otherwise a new user
+  // could inherit the access keys of an old one that are still to be removed.
   return [...removals(snapshot, desired), ...changes];
 }
 

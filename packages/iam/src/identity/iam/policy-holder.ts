@@ -60,7 +60,7 @@ export class HolderKind<Kind extends HolderName> {
     throw new QueryError('EntityAlreadyExists', `${this.entity} with name ${name} already exists.`);
   }
 
-  /** Validates the creation of a user, group or role. Returns its name and the common fields. */
+  /** Validates a request to create a user, group or role. Returns its name and initial fields. */
   prepare(call: IamCall) {
     const { account, parameters, nowMs } = call;
     const name = this.#newName(call);

@@ -15,7 +15,7 @@ import type { IamCall } from './iam-action';
 /** Lifetime of an OpenID user's access key. Finite, as we never learn that a user was removed. */
 const KEY_MS = 30 * DAY_MS;
 
-/** The owner name for an OpenID caller's keys. Null for other callers, or if a user is named. */
+/** The owner id of the caller's access keys, if it uses OpenID and passes no `UserName`. */
 export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   const subject = subjectOf(caller.session?.claims);
   if (subject === undefined || parameters.optional('UserName') !== null) return null;
@@ -23,7 +23,7 @@ export function webIdentityOf({ caller, parameters }: IamCall): string | null {
   return `${entityIdOf(caller)}:${hash('sha256', JSON.stringify(subject)).slice(0, 32)}`;
 }
 
-/** Returns NAME if `UserName` is `role:NAME`, which selects all OpenID users of that role. */
+/** Returns NAME if `UserName` is `role:NAME`, meaning the access keys of a role's OpenID users. */
 export function namedRole({ parameters }: IamCall): string | null {
   return /^role:([\w+=,.@-]{1,64})$/.exec(parameters.optional('UserName') ?? '')?.[1] ?? null;
 }

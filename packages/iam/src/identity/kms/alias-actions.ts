@@ -59,7 +59,7 @@ function aliasesOf({
     }));
 }
 
-/** Creates, moves or deletes an alias. Needs permission on it and on its old and new KMS key. */
+/** Moves an alias between KMS keys. A null `from` creates it, and a null `to` deletes it. */
 async function setAlias(
   call: KmsCall,
   alias: string,

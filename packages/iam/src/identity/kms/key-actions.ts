@@ -115,7 +115,7 @@ export const KEY_ACTIONS: KmsActions = {
       const { PendingWindowInDays } = input;
       const { arn } = await ownKey(call, input.KeyId);
       await requireUnlocked(arn, call);
-      // Use the cluster's time if our clock lags, or the key would be deleted too early.
+      // If our clock lags, start the waiting period at the cluster's time, or it would end early.
       const clusterMs = await call.clusterTimeMs();
       const fromMs = isFutureDated(clusterMs, call.nowMs) ? clusterMs : call.nowMs;
       const deletionMs = fromMs + PendingWindowInDays * DAY_MS;

@@ -28,7 +28,7 @@ export interface KmsCall {
   readonly kms: Kms;
   /** Returns the latest Object Lock expiry of all versions encrypted with this KMS key. */
   readonly lockEndOf: (keyArn: string) => Promise<number>;
-  /** The time of the cluster to within seconds; 0 when it is unknown. */
+  /** Estimates the wall time from the metadata, in case our own clock lags; 0 if unknown. */
   readonly clusterTimeMs: () => Promise<number>;
   readonly ids: PrincipalIds;
   /** True for the account of the cluster's root credentials. */

@@ -92,7 +92,7 @@ async function run(
   const principal = authenticator.authenticateQuery(head, sha256Hex, 'kms', facts.nowMs);
   if (principal === null) throw new QueryError('MissingAuthenticationToken');
   await request.onCaller(principal);
-  // A partitioned gateway would not know that a key was disabled.
+  // Fail if our metadata cache is stale: it might not show that a KMS key was disabled.
   requireRecentView(view);
   return handler(parseStrictJson(bytes), {
     action,
@@ -100,7 +100,7 @@ async function run(
     access: accessOf(authorizer, principal, facts, clock),
     kms,
     lockEndOf: (keyArn) => lockEndOfKey({ metadata, view }, keyArn),
-    // Approximate cluster time by the curator lease's expiry, which is renewed every two seconds.
+    // The curator renews its lease every two seconds, so its expiry is close to cluster time.
     clusterTimeMs: async () =>
       (await metadata.queryRoot('GetLease', { name: 'curator' }))?.expiresMs ?? 0,
     ids: principalIds(view.identities()),

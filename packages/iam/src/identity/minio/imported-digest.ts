@@ -4,8 +4,8 @@ import { isDictionary } from '@azimuth/common';
 import type { IdentityChange } from '@azimuth/records';
 
 /**
- * Digests of the identities imported from `source`: now, and after each of `commits`. They omit the
- * secrets, which root key rotation re-encrypts.
+ * Hashes the set of identities imported from `source`: one digest for now, and one after each of
+ * `commits`. Secrets are left out, because a root key rotation changes their ciphertext.
  */
 export function importedDigests(
   source: string,

@@ -3,7 +3,7 @@
  * imported policy never allows an action that is not listed here.
  */
 
-/** An action's resource kind. `contents`: an object action that MinIO checks on the bucket. */
+/** What an action applies to. `contents`: objects, though MinIO checks it on the bucket's ARN. */
 export type Scope = 'service' | 'bucket' | 'object' | 'contents';
 
 /** An Azimuth action and the MinIO actions that control it, all without the `s3:` prefix. */
@@ -50,7 +50,7 @@ export const COUNTERPARTS: readonly Counterpart[] = [
     'GetBucketRequestPayment',
   ),
   ...decidedBy('PutBucketPolicy', 'bucket', 'PutBucketAcl'),
-  // In MinIO, the right to set the policy is enough to make a bucket public.
+  // MinIO's PutBucketPolicy suffices to make a bucket public, so it covers Block Public Access too.
   ...decidedBy('PutBucketPolicy', 'bucket', ...getAndPut('BucketPublicAccessBlock')),
 
   ...decidedBy('GetBucketPolicy', 'contents', 'GetObjectAcl', 'GetObjectVersionAcl'),
@@ -77,7 +77,7 @@ export const COUNTERPARTS: readonly Counterpart[] = [
   },
 ];
 
-/** MinIO actions that need no translation, because they grant nothing beyond other actions. */
+/** Valid MinIO actions for which MinIO checks the form without `Version` to allow a request. */
 export const IDLE_ACTIONS: readonly string[] = [
   'GetObjectVersion',
   'DeleteObjectVersion',

@@ -150,7 +150,7 @@ function unzip(zip: Uint8Array): Map<string, Uint8Array> {
 
 /** Parses an export file into entries, sorted by name so that runs are deterministic. */
 function entriesOf(path: string, bytes: Uint8Array | undefined): [string, unknown][] {
-  // A missing file must not look as if all its identities had been removed.
+  // Do not treat a file that the MinIO export lacks as empty: its identities would seem deleted.
   if (bytes === undefined) throw invalid(`${path} is missing`);
   let value: unknown;
   try {

@@ -1,6 +1,6 @@
 import { matchesPattern, parsePattern } from '../../access/policy/policy-pattern';
 
-/** Each imported user has this tag. Its value is the name in MinIO, which we may have changed. */
+/** The tag that holds an imported user's original MinIO name, as the import may rename users. */
 export const NAME_TAG = 'minio-user';
 export const NAME_KEY = `aws:PrincipalTag/${NAME_TAG}`;
 /** Condition keys that MinIO sets to the user's name, or to a service account's parent. */

@@ -51,7 +51,7 @@ type Kind = 'user' | 'group' | 'policy';
 type Imported = UserRecord | GroupRecord | PolicyRecord | AccessKeyRecord;
 
 const NAME_RULES = { user: USER_NAME, group: GROUP_NAME, policy: POLICY_NAME };
-/** Name of the inline policy that blocks a disabled MinIO user, or gives MinIO's root all of S3. */
+/** Inline policy added on import: "deny all" for a disabled user, "allow all S3" for root. */
 const STATE_POLICY = 'minio-import';
 
 /** Returns the changes that make the imported identities match their source; none when they do. */
@@ -62,7 +62,8 @@ export function planImportedIdentities(
   const plan = new Plan(scope);
   const arns = new Map<string, readonly string[]>();
   for (const [name, documents] of wanted.policies) {
-    // Extra documents get a `,N` suffix. It cannot collide: MinIO policy names have no comma.
+    // A policy too large for IAM was split into several documents, named `name`, `name,2` and so
+    // on. These names cannot collide, as MinIO policy names have no comma.
     const parts = documents.map((text, at) => plan.policy(at ? `${name},${at + 1}` : name, text));
     arns.set(name, parts.map(policyArn));
   }
@@ -141,7 +142,7 @@ class Plan {
     return this.#put({ ...group, attachedPolicyArns: this.#attached(group, arns) });
   }
 
-  /** Plans a user. `wanted` must already have local policy ARNs and IAM group names. */
+  /** Builds an imported user's record. `wanted` names policies and groups as this cluster does. */
   user(name: string, wanted: WantedUser): UserRecord {
     const { snapshot, accountId, random } = this.#scope;
     const user: UserRecord = this.#earlier.user.get(name) ?? {
@@ -202,7 +203,7 @@ class Plan {
     return [...goneKeys.map(removal), ...puts, ...gone.map(removal)];
   }
 
-  /** Returns the users, groups and policies to remove. Those that are still in use stay (I2). */
+  /** Returns the imported users, groups and policies that are gone from MinIO and unused (I2). */
   #goneHolders(otherKeys: readonly AccessKeyRecord[]): Imported[] {
     const gone: Imported[] = [];
     const sweep = <Each extends Kind>(

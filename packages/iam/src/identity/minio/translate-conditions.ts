@@ -51,13 +51,13 @@ export function translateCondition(condition: Condition, action: string): Condit
   const present = { operator: 'Null', key, values: ['false'] };
   if (OTHER.test(operator)) {
     if (NEVER_ABSENT.has(key)) return null;
-    // In MinIO, a comparison with an absent number or date never holds.
+    // `…NotEquals` holds for an absent key in AWS but not in MinIO, so also require the key.
     return [{ operator, key, values }, ...(operator.endsWith('NotEquals') ? [present] : [])];
   }
   const [, quantifier, not = '', test] = STRING.exec(operator) ?? [];
   if (test === undefined) return null;
   const plain = { operator: `String${not}${test}`, key, values };
-  // MinIO negates the whole condition, not each comparison: "not all are" is "any is not".
+  // MinIO reads `ForAllValues:StringNot…` as "not all match": AWS's `ForAnyValue:StringNot…`.
   if (quantifier === 'ForAllValues:') {
     if (NEVER_ABSENT.has(key)) return null;
     return [{ ...plain, operator: `${not ? 'ForAnyValue:' : quantifier}${plain.operator}` }];

@@ -18,7 +18,7 @@ export interface WantedIdentities {
 export interface WantedUser {
   readonly policies: readonly string[];
   readonly groups: readonly string[];
-  /** A `root` user replaces MinIO's root and has full S3 access. A `blocked` user has none. */
+  /** `root`: the imported MinIO root user, with full S3 access. `blocked`: has no access. */
   readonly state: 'normal' | 'root' | 'blocked';
 }
 
@@ -87,17 +87,17 @@ function isAttached(policy: string, { userPolicies, groupPolicies }: MinioIdenti
   );
 }
 
-/** Keeps the policy `names` that exist. Null if `names` is null or too many policies remain. */
+/** Filters policy `names` to those that exist. Null for null input, or above `ATTACHED_MAX`. */
 type Attached = (subject: string, names?: readonly string[] | null) => readonly string[] | null;
 
 function readGroups(identities: MinioIdentities, attached: Attached) {
   const groups = new Map<string, readonly string[]>();
   const groupsOf = new Map<string, string[]>();
-  /** By IAM group: the reason why its members are denied everything. */
+  /** The disabled or untranslatable IAM groups, with the reason. Their members get no access. */
   const blocks = new Map<string, string>();
   for (const [name, { members, status }] of identities.groups) {
     const policies = attached(`group ${name}`, identities.groupPolicies.get(name));
-    // MinIO takes all rights from the members of a disabled group, also their own.
+    // MinIO denies a disabled group's members everything, even what their user policies allow.
     if (status === 'disabled') blocks.set(name, `its group ${name} is disabled in MinIO`);
     else if (status === 'unknown' || policies === null)
       blocks.set(name, `its group ${name} has too many policies, or ${UNREADABLE}`);

@@ -62,7 +62,10 @@ const statementSchema = z
   .refine(({ Action, NotAction }) => (Action.length === 0) !== (NotAction.length === 0))
   .refine(({ Resource, NotResource }) => Resource.length === 0 || NotResource.length === 0);
 
-/** Translates a MinIO policy statement. A malformed Allow gives no rules, a malformed Deny null. */
+/**
+ * Translates a MinIO policy statement. A malformed Allow is skipped. Any other malformed statement
+ * returns null to reject the whole policy, because skipping a Deny would widen access.
+ */
 export function translateStatement(input: unknown, use: Use): Rule[] | null {
   const statement = statementSchema.safeParse(input).data;
   if (statement === undefined) {
@@ -95,8 +98,8 @@ function counterpartsOf(statement: Statement, use: Use): readonly Counterpart[] 
     Action.length > 0 ? isListed(Action, name) : !isListed(NotAction, name);
   const found = COUNTERPARTS.filter(({ action, allowedBy, deniedBy }) => {
     if (use.kind === 'bucket') {
-      // MinIO ignores a Deny of `DeleteObjectVersion` for anonymous callers, and checks only
-      // `DeleteObject`.
+      // When an anonymous caller deletes a version, MinIO checks only `DeleteObject`. So use
+      // `allowedBy`, which lists just that action, even for a Deny.
       const names = action === 'DeleteObjectVersion' ? allowedBy : deniedBy;
       return S3_ACTIONS.has(`s3:${action}`) && names.some(covers);
     }
@@ -136,7 +139,8 @@ type Target = Pick<Rule, 'isNegated' | 'resources'>;
 function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
   const { Effect, Resource, NotResource } = statement;
   const isNegated = NotResource.length > 0;
-  // T1: widening the list is safe only in a Deny's `Resource` or an Allow's `NotResource`.
+  // The translation must never grant more than MinIO did (T1). So its patterns may match extra
+  // resources only where that reduces access: in a Deny's `Resource` or an Allow's `NotResource`.
   const mayGrow = (Effect === 'Deny') !== isNegated;
   const listed = isNegated ? NotResource : Resource.length > 0 ? Resource : ['*'];
   const patterns = listed.flatMap((resource) => {
@@ -144,8 +148,8 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
     if (!isExact) use.report(`the resource ${resource} cannot be translated; ${lossOf(Effect)}`);
     if (!isExact && !mayGrow) return [];
     if (scope !== 'contents') return patternsOf(pattern, scope, use);
-    // The bucket pattern `a*b` becomes `a*b/*`, which wrongly matches key `b/x` in bucket `a` too.
-    // Drop such patterns, unless matching more can only reduce access.
+    // Append `/*` to bucket patterns to match their objects. An inner wildcard then matches too
+    // much: `a*b/*` covers key `b/x` in bucket `a`. Drop such patterns if that could widen access.
     return patternsOf(pattern, 'bucket', use)
       .filter((bucket) => mayGrow || !/[*?](?!$)/.test(bucket))
       .map((bucket) => (bucket === '*' ? bucket : `${bucket}/*`));
@@ -157,7 +161,7 @@ function targetOf(statement: Statement, scope: Scope, use: Use): Target | null {
   return { isNegated, resources: patterns.map((each) => ARN_PREFIX + withOurVariables(each)) };
 }
 
-/** Returns a MinIO resource's pattern without ARN prefix. `isExact` is false if it was widened. */
+/** Strips a MinIO resource's ARN prefix. `isExact` is false if the result matches more than it. */
 function readResource(resource: string, use: Use): { pattern: string; isExact: boolean } {
   // Recent MinIO releases accept `*`, and export it as `**`.
   const full = /^\*+$/.test(resource) ? `${ARN_PREFIX}*` : resource;
@@ -178,7 +182,10 @@ function patternsOf(pattern: string, scope: Scope, use: Use): readonly string[] 
   return patterns.some((each) => matches(each, '')) ? ['*'] : [];
 }
 
-/** Translates a statement's conditions for one action. Null if an Allow has untranslatable ones. */
+/**
+ * Translates a statement's conditions for one action. An untranslatable one must not widen access:
+ * a Deny applies without it, and an Allow is dropped by returning null.
+ */
 function conditionsOf(statement: Statement, action: string, use: Use): Condition[] | null {
   const { Effect } = statement;
   const conditions = new Map<string, Condition>();
@@ -190,7 +197,7 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
         use.report(
           'a condition on s3:versionid also applies to the versions in DeleteObjects, which MinIO does not look at',
         );
-      // A condition block holds only one condition per operator and key.
+      // A policy cannot repeat an operator and key, so a duplicate counts as untranslatable.
       if (translated?.every((each) => !conditions.has(idOf(each))) === true) {
         for (const each of translated) conditions.set(idOf(each), each);
         continue;
@@ -204,7 +211,8 @@ function conditionsOf(statement: Statement, action: string, use: Use): Condition
 }
 
 function impliedConditions(effect: Rule['effect'], action: string, use: Use): Condition[] {
-  // MinIO lets anonymous callers set a retention with an upload, but never afterwards.
+  // In MinIO, a bucket policy lets anonymous callers set a retention only as part of an upload. The
+  // condition `implied(true)` restricts the translated Allow in the same way.
   if (effect === 'Allow' && use.kind === 'bucket' && action === 'PutObjectRetention')
     return [implied(true)];
   const isImplied = IMPLIED_ACTIONS.includes(action) || IMPLIED_ACL_ACTIONS.includes(action);

@@ -90,7 +90,7 @@ export class QueryApi {
         throw new QueryError('MissingAuthenticationToken');
       }
       await request.onCaller(caller);
-      // A stale view could miss a new user, or issue a session to a deleted one.
+      // A stale identity cache could miss a new user, or issue a session to a deleted one.
       requireRecentView(view);
       const result = await handler({ parameters, caller: caller ?? ANONYMOUS, facts, signal });
       const document = queryDocument(action, service.namespace, result, request.requestId);

@@ -150,7 +150,6 @@ function requireText(name: string, value: string, rule: TextRule): string {
   return value;
 }
 
-/** Decodes a form field, in which `+` is a space. */
 function decode(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll('+', '%20'));

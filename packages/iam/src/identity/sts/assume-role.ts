@@ -109,7 +109,7 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
   ];
 };
 
-/** The new session's source identity. Chained roles inherit it, so policies on it still apply. */
+/** The new session's `sts:SourceIdentity`. If the caller's session has one, it cannot change. */
 function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
   const inherited = caller.session?.claims['sts:SourceIdentity'] ?? null;
   const asked = parameters.optionalText('SourceIdentity', SESSION_NAME) ?? inherited;
@@ -128,7 +128,7 @@ function commonInputOf(parameters: QueryParameters) {
   return { arn, sessionName };
 }
 
-/** The actions to authorize: `action`, plus `sts:TagSession` with own or inherited tags. */
+/** The actions to authorize: `action`, plus `sts:TagSession` if the new session has any tags. */
 function actionsFor(action: string, { tags }: SessionTags): readonly string[] {
   return Object.keys(tags).length === 0 ? [action] : [action, 'sts:TagSession'];
 }
@@ -242,7 +242,10 @@ async function startSession(
   ];
 }
 
-/** The principals whose revocation ends a new session: caller, role and trust policy author. */
+/**
+ * Lists the principals that a new session derives from: the caller, the role, and whoever wrote its
+ * trust policy. If an operator revokes the access of any of them, the session ends.
+ */
 function originOf(call: StsCall, role: RoleRecord, claims: SessionRequest['claims']) {
   const [{ caller }, revocations] = [call, call.revocations()];
   const own = withAliases(ownLineage(role.roleId, claims, revocations), [roleArn(role)]);

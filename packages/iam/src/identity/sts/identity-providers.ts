@@ -15,7 +15,7 @@ import type { TokenIssuer, UnverifiedToken } from './web-identity-token';
 const ISSUERS_MAX = 16;
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** Identity providers in the settings. Their keys are fetched, unless the settings contain them. */
+/** The configured OpenID providers. Their signing keys are fetched unless given here. */
 export const tokenIssuersSchema = z
   .array(
     z
@@ -70,7 +70,7 @@ export class IdentityProviders {
     this.#loaded = load(this.#files, settings);
   }
 
-  /** Reads the files again. @throws as the constructor; then nothing changes. */
+  /** Rereads the JWKS and CA files. @throws StoreError INVALID_ARGUMENT, and keeps the old keys */
   reload(): void {
     this.#loaded = load(this.#files, this.#settings);
   }

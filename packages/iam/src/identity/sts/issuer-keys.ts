@@ -22,7 +22,7 @@ const FETCHES_WAITING_MAX = 64;
 export interface FetchedIssuer {
   /** The issuer URL, exactly as in the `iss` claim. */
   readonly issuer: string;
-  /** The account that has registered the provider. '' for a provider from the settings. */
+  /** The account that registered this OIDC issuer; '' if the server's settings define it. */
   readonly accountId: string;
   readonly rules: FetchRules;
 }
@@ -31,7 +31,7 @@ interface Entry {
   keys: readonly TokenKey[];
   /** When the keys were fetched. `-Infinity` before the first time. */
   fetchedMs: number;
-  /** Rate limit on key fetches: each advances this time, and none starts if it is too far ahead. */
+  /** When the leaky bucket that rate-limits key fetches will have drained. */
   attemptsCountUntilMs: number;
   renewal: Promise<void> | null;
 }

@@ -29,7 +29,7 @@ const NOT_PUBLIC = new IpRanges([
   '203.0.113.0/24',
   // Multicast, reserved and broadcast.
   '224.0.0.0/3',
-  // Tunnels, which may lead to any IPv4 address, and ranges for documentation.
+  // IPv6 documentation ranges, and tunnels (Teredo, 6to4), which can reach private IPv4 addresses.
   '2001::/23',
   '2001:db8::/32',
   '2002::/16',

@@ -22,7 +22,7 @@ import type { StsCall } from './sts-action';
 export const DURATION_SECONDS_MIN = 900;
 /** Age at which the key that encrypts STS session tokens is replaced, on its next use. */
 const KEY_AGE_MS_MAX = 30 * DAY_MS;
-/** Age at which a token key is deleted. Its tokens have expired: sessions last at most 36 hours. */
+/** Age at which a session token key is deleted: its time in use, plus the longest session. */
 const KEY_KEPT_MS = KEY_AGE_MS_MAX + 2 * DAY_MS;
 /** Maximum compressed size of the session policies and tags, so that they fit in a token. */
 const PACKED_BYTES_MAX = 4_096;
@@ -32,7 +32,7 @@ export type SessionRequest = Omit<SessionContent, 'secretKey' | 'issuedMs' | 'ex
   readonly durationSeconds: number;
 };
 
-/** Returns how much of the limit the session policies and tags use, in percent. */
+/** The compressed size of the session policies and tags, in percent of `PACKED_BYTES_MAX`. */
 export function packedPercent(request: SessionRequest): number {
   const { policies, policyArns, tags } = request;
   const texts = [...policies, ...policyArns, ...Object.entries(tags).flat()];

@@ -74,7 +74,8 @@ export async function verifyWebIdentityToken(
     throw refused('No OpenIDConnect provider found in your account for the issuer of the token.');
   }
   await requireSignature(token, issuer);
-  // Check the claims here: `jwtVerify` ignores `azp`, and its clock tolerance extends the expiry.
+  // Check the claims ourselves: the JWT library ignores `azp` (authorized party), and its allowance
+  // for clock skew would also accept tokens that have just expired.
   const audience = audienceOf(payload, issuer);
   requireTime(payload, nowMs);
   const tags = tagsOfToken(payload);
@@ -89,7 +90,7 @@ export async function verifyWebIdentityToken(
 export function claimValues(claims: unknown, name: string): readonly string[] | undefined {
   if (!isDictionary(claims)) return undefined;
   const keys = Object.keys(claims);
-  // Condition keys ignore case, but a custom claim `EMAIL` must not shadow the standard one.
+  // Ignore case, but prefer an exact match, so that a custom claim `EMAIL` cannot shadow `email`.
   const key = keys.includes(name) ? name : keys.find((each) => each.toLowerCase() === name);
   if (key !== undefined)
     return [lookUp(claims, key)]

@@ -4,8 +4,9 @@
  * P1 A pass checkpoints the key up to which it is done, so any gateway can resume it.
  * P2 A pass deletes versions only at its end, and not if the source has shrunk drastically: a
  *    source that has lost a mount looks like one whose clients have deleted everything.
- * P3 An operator-requested pass first copies each key that ListObjectsV2 returns. A key that the
- *    source's ListObjectVersions wrongly omits then shows up as present here but unlisted there.
+ * P3 The scan uses the source's ListObjectVersions, which may wrongly omit keys. To catch those, an
+ *    operator-requested pass first copies each key that ListObjectsV2 returns. The scan then
+ *    notices an omitted key, because we have it but the version listing does not.
  */
 import { indexGroupsOf, PageCursor, scanVersions } from '@azimuth/cluster-client';
 import type { CallOptions } from '@azimuth/cluster-client';
@@ -31,11 +32,11 @@ import type { SourceEntry, SourceKey } from '../source/source-listing';
 import { isBelowMinioObject } from '../source/source-version';
 import { ListingAudit } from './listing-audit';
 
-/** Time slice of a pass over one bucket, after which it yields to other buckets. */
+/** How long the import works on one bucket before it yields to other buckets. */
 const TIME_SLICE_MS = 5 * 60_000;
 export const CHECKPOINT_MS = 5_000;
 const KEYS_IN_FLIGHT_MAX = 128;
-/** Maximum number of keys that may be processed ahead of a slow one. */
+/** How many keys a bucket's import may advance beyond its oldest unfinished key. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
 /** Some stores omit keys at page boundaries, so each scan of a bucket uses another page size. */
@@ -60,14 +61,17 @@ export function isRequested({ request, last }: BucketImport): boolean {
   return request.id > (last?.id ?? 0);
 }
 
-/** True if the source shrank so far below its peak that mirroring its deletions is unsafe (P2). */
+/**
+ * True if the import source lists far fewer versions than at its peak. It may have lost a mount, so
+ * the missing versions must not be deleted here (P2).
+ */
 export function hasShrunk(peakVersions: number, { counts, acceptsDeletions }: Pass): boolean {
   const lost = acceptsDeletions ? 0 : peakVersions - counts.versions;
   const isEmptied = counts.versions === 0 && lost > SHRINK_VERSIONS_MAX * SHRINK_SHARE_MAX;
   return isEmptied || lost > Math.max(SHRINK_VERSIONS_MAX, SHRINK_SHARE_MAX * peakVersions);
 }
 
-/** Runs an import pass over a bucket for one time slice. Returns the pass if it has finished. */
+/** Continues the import's scan of a bucket for `TIME_SLICE_MS`. Returns null if unfinished. */
 export async function runTimeSlice(
   work: BucketWork,
   documents: ImportDocuments,
@@ -79,7 +83,7 @@ export async function runTimeSlice(
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Keep showing the last failure until the import makes progress, as the retry may yet fail too.
+  // Saving clears the recorded `failure` only once the import has advanced or finished its scan.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -123,8 +127,8 @@ function isSamePosition(a: Pass, b: Pass): boolean {
 }
 
 /**
- * Returns the keys on which the import source's listings disagreed during the scan `pass`. A flat
- * scan finds fewer omitted keys than one by folder, so it does not replace `record.omittedKeys`.
+ * Returns the keys that the import source listed wrongly during the scan `pass`. Only a scan folder
+ * by folder replaces the earlier `record.omittedKeys`, as a flat listing detects fewer omissions.
  */
 function verdictOf(
   bucket: BucketRecord,
@@ -140,11 +144,12 @@ function verdictOf(
 
 /** True if this import scan lists the source folder by folder, instead of in one flat listing. */
 function walksByFolder({ versioning }: BucketRecord, { depth, crossCheck }: Pass): boolean {
-  // Comparing with ListObjectsV2 cannot reveal omitted noncurrent versions; a folder walk can.
+  // `crossCheck` uses ListObjectsV2 to find what the source's flat version listing omits. That
+  // cannot find noncurrent versions, so a versioned bucket is listed folder by folder.
   return depth !== 'listing' || (crossCheck !== undefined && versioning !== 'unversioned');
 }
 
-/** Picks which scan of the source to run. An operator's request preempts any but the first copy. */
+/** Picks the import's next scan. One that an operator requests preempts all but the first scan. */
 function passOf(record: BucketImport, startedMs: number): Pass {
   const { running, request, last } = record;
   if (running !== null && (last === null || running.id === request.id)) return running;
@@ -156,7 +161,10 @@ function passOf(record: BucketImport, startedMs: number): Pass {
   };
 }
 
-/** Runs the tasks concurrently, and reports completions in order (P1). True if all are done. */
+/**
+ * Runs the tasks concurrently, but calls `onDone` in task order, so that a checkpoint never skips
+ * an unfinished key (P1). Returns true if all are done.
+ */
 async function runTasks(
   tasks: AsyncIterable<KeyTask>,
   clock: ImportContext['clock'],
@@ -212,7 +220,7 @@ async function runTasks(
   return isAtEnd;
 }
 
-/** Yields a task per key in the source's ListObjectsV2, in any order, to check our copy (P3). */
+/** Lists the source with ListObjectsV2, and yields a task per key to check our copy (P3). */
 async function* crossCheckTasks(
   work: BucketWork,
   pass: Pass,
@@ -252,8 +260,8 @@ async function* keyTasks(
   const syncSkipped = async (key: string) => {
     if (!audit.skipped(key) && pass.crossCheck !== undefined) work.remarks.add(UNTRACKED);
     const outcome = await syncKey(work, key, options);
-    // Report an existing key as wrongly omitted from the source's listing, unless that is a known
-    // limitation with its own warning. For example, MinIO hides `a/b` if `a` is an object.
+    // The import source's listing skipped this key. If the key exists there, record the listing as
+    // faulty, except for known quirks: for example, MinIO hides `a/b` if `a` is an object.
     const isListable = outcome.view.there.length > 0 && outcome.view.isHidden !== true;
     audit.resolveSkipped(key, isListable && !(await isBelowMinioObject(work.there, key)));
     return outcome;
@@ -264,12 +272,14 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // During the initial copy, save a read by assuming that a key we lack has no import record.
+    // On the first pass, a key that we lack is new, so skip looking up earlier import attempts.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
-    // Skip a key that failed before and is unchanged at the source. The retry phase handles it.
+    // Skip a key whose import failed before, if the digest (`stamp`) of its source versions is
+    // unchanged. Failed keys are retried separately.
     if (record?.report?.stamp === stampOf(view.there)) return { counts: {} };
-    // If importing the key failed before, query it directly: the listing may be incomplete.
+    // A `report` means that the key failed to import before. Then pass no listed versions, which
+    // may be incomplete, so that `sync` queries the source itself.
     return sync(key, record?.report === undefined ? { ...view, record } : undefined);
   };
   const syncLate = async (key: string, there: KeyView['there']) => {
@@ -308,7 +318,10 @@ async function* reportTasks(
   }
 }
 
-/** Merge-joins source and local keys. A key that the source lists late appears once per side. */
+/**
+ * Merge-joins the import source's keys with ours. A key that the source lists out of order may be
+ * yielded twice: once as only ours, and once as only theirs.
+ */
 async function* bothSides(
   work: BucketWork,
   pass: Pass,
@@ -336,7 +349,7 @@ async function* bothSides(
   yield* upTo(null);
 }
 
-/** Yields the keys after `afterKey` with their versions, newest first. */
+/** Yields this cluster's keys after `afterKey`, each with its versions, newest first. */
 export async function* keysHere(
   { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
   bucketId: string,
@@ -356,7 +369,7 @@ export async function* keysHere(
   }
 }
 
-/** Yields the keys after `afterKey` whose import failed, or was stopped by a client's change. */
+/** Yields keys after `afterKey` that failed to import, or are skipped as a client changed them. */
 export async function* importedKeys(
   { metadata, view }: Pick<ImportContext, 'metadata' | 'view'>,
   { bucketId }: Pick<BucketRecord, 'bucketId'>,

@@ -44,7 +44,7 @@ export async function followSettings(
   await documents.change(bucket, () => ({ settings, notes, quotaBytes }));
 }
 
-/** Sets a bucket setting; null resets it. A rejected `document` also resets it, and returns why. */
+/** Sets a bucket setting, or resets it if `document` is null or rejected. Returns any rejection. */
 async function put(
   work: BucketWork,
   name: SettingName,
@@ -54,7 +54,8 @@ async function put(
   const { context, caller } = work;
   const bucket = context.view.knownBucket(work.bucket.name) ?? work.bucket;
   if (document === null) {
-    // Reset the setting, except for versioning and Object Lock, which cannot be turned off.
+    // PublicAccessBlock resets to blocking everything. Other settings are deleted, except for
+    // versioning and Object Lock, which cannot be turned off.
     if (name === 'PublicAccessBlock')
       await changeConfiguration(bucket, 'public-access-block', EVERYTHING_BLOCKED, context);
     else if (name.startsWith('Bucket') && name !== 'BucketVersioning')

@@ -8,7 +8,7 @@ const EXAMPLES_MAX = 5;
 
 /** Collects the keys that an import source's listings wrongly omit or include. */
 export class ListingAudit {
-  /** Local keys missing from the source's listing. True if a direct lookup found the key there. */
+  /** Maps each key that we have but the source did not list to whether it does exist there. */
   readonly #skipped: Map<string, boolean>;
   readonly #phantoms: Set<string>;
   #isUnordered = false;
@@ -23,7 +23,7 @@ export class ListingAudit {
     return !this.#isUnordered && this.#skipped.size === 0;
   }
 
-  /** Records a local key that the source's listing skipped. False if too many are tracked. */
+  /** Records a key that we have but the source did not list. Returns false if there is no room. */
   skipped(key: string): boolean {
     if (this.#skipped.size >= TRACKED_KEYS_MAX) return false;
     this.#skipped.set(key, false);
@@ -36,13 +36,13 @@ export class ListingAudit {
     this.#skipped.delete(key);
   }
 
-  /** Records whether a key that the listing skipped exists at the source after all. */
+  /** Records the check of a key missing from the source's listing. `isOmitted`: it does exist. */
   resolveSkipped(key: string, isOmitted: boolean): void {
     if (!isOmitted) this.#skipped.delete(key);
     else if (this.#skipped.has(key)) this.#skipped.set(key, true);
   }
 
-  /** Records a key that the source listed, if neither the source nor we have a version of it. */
+  /** Notes a listed key as a phantom if it has no version at the import source, nor locally. */
   resolveListed(key: string, { there, here }: KeyView): void {
     if (there.length + here.length === 0 && this.#phantoms.size < EXAMPLES_MAX)
       this.#phantoms.add(key);

@@ -51,9 +51,10 @@ export interface SourceSettings {
 }
 
 /**
- * Reads a source bucket's settings. An unreadable one counts as absent, and gets a note.
+ * Reads the settings of a bucket to be imported. One that the source refuses to return (400, 403)
+ * counts as absent, and is reported in `notes`.
  *
- * @throws SourceError also if the versioning or Object Lock setting is unreadable
+ * @throws SourceError on other failures, or if the versioning or Object Lock setting is refused
  */
 export async function readSettings(
   source: SourceStore,
@@ -85,8 +86,8 @@ export async function readSettings(
     ],
     ['BucketEncryption', encryptionOf(await orNote('encryption'), notes)],
     ['BucketLifecycleConfiguration', lifecycleOf(await orNote('lifecycle'), notes)],
-    // Allow a public policy only from MinIO. Other stores may override it with an account-wide
-    // Block Public Access setting, which the import cannot read.
+    // Allow a public policy only from MinIO. On other stores, an account-wide Block Public Access
+    // setting that we cannot read may keep the bucket private, and the import would then expose it.
     ['PublicAccessBlock', source.isMinio && policy !== null ? ONLY_ACLS_BLOCKED : null],
     ['BucketPolicy', policy],
   ]);
@@ -116,7 +117,10 @@ function policyOf(
   return translated.policy ?? null;
 }
 
-/** Returns an allow-all CORS configuration if MinIO accepts a made-up `Origin`, or else null. */
+/**
+ * Tests whether the MinIO source allows every CORS origin, by sending a made-up one. If so, returns
+ * an equivalent allow-all configuration for the imported bucket; otherwise null.
+ */
 async function minioCors(
   source: SourceStore,
   bucket: string,

@@ -36,7 +36,7 @@ import {
 } from '../source/source-version';
 import type { Addition } from './plan-key';
 
-/** Prefix of the import's own multipart upload ids. No client can name such an upload. */
+/** Prefix of the import's multipart upload ids. The S3 API rejects them, as they are not hex. */
 export const UPLOAD_PREFIX = 'import-';
 const PART_BYTES_MAX = 5 * 1024 ** 3;
 const OWN_PART_BYTES_MIN = 64 * 1024 ** 2;
@@ -286,7 +286,8 @@ function checksumIn(headers: SourceHeaders): StoredChecksum | null {
     const value = headerOf(headers, `x-amz-checksum-${algorithm.toLowerCase()}`);
     if (value === undefined) continue;
     const isComposite = /-\d+$/.test(value);
-    // Ignore a multipart checksum of unknown type: some stores omit a composite's `-N` suffix.
+    // Some stores omit a composite checksum's `-N` suffix, so it looks like a full-object one. So
+    // ignore a multipart object's checksum unless the suffix or a header states its type.
     const isClear = isComposite || headerOf(headers, 'x-amz-checksum-type') === 'FULL_OBJECT';
     if (!isClear && headerOf(headers, 'etag')?.includes('-') === true) return null;
     return { algorithm, value, type: isComposite ? 'COMPOSITE' : 'FULL_OBJECT' };

@@ -6,7 +6,7 @@ import { wholeSeconds } from '@azimuth/s3-protocol';
 import { VERSIONS_PER_KEY_MAX } from '../source/source-listing';
 import type { SourceEntry } from '../source/source-listing';
 
-/** Floor (2004) for the timestamps that order imported versions, to keep their sort keys valid. */
+/** Earliest time (2004) used to order imported versions. Sort keys before 2001 are invalid. */
 const POSITION_MS_MIN = 1.1e12;
 const LATE = 'the source got it after a client had changed the key here';
 const POSITIONS_PER_MS = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
@@ -17,7 +17,7 @@ export interface KeySides {
   readonly here: readonly VersionHead[];
   readonly sealedMs?: number | undefined;
   readonly nowMs: number;
-  /** True to overwrite the local `null` version with an older one from a rolled-back source. */
+  /** True to replace our `null` version even if the import source now has an older one. */
   readonly mayGoBack?: boolean;
 }
 
@@ -80,7 +80,11 @@ export function planKey(sides: KeySides): KeyPlan {
   return { additions, pairs, removals, keepsDeleted: gone.length > removals.length, ...findings };
 }
 
-/** Selects a key's source versions to import, omitting those newer than a client's write (K1). */
+/**
+ * Selects a key's source versions to import, omitting those newer than a client's write (K1).
+ * @param ownedMs when a client first changed the key in this cluster; Infinity if never
+ * @param echoes ids and ETags that identify our own versions if replicated to the source
+ */
 function slotsOf(
   sides: KeySides,
   ownedMs: number,
@@ -99,9 +103,9 @@ function slotsOf(
     } else if (entry.lastModifiedMs >= ownedMs) {
       const isEcho = isEchoIn(echoes, entry);
       // The source got this version after a client changed the key here. Report that conflict,
-      // unless it is an echo: a version that we replicated to the source. An echo whose original
-      // was deleted here is unrecognizable, so after a deletion skip all that are older than an
-      // echo.
+      // unless it is an echo: a version that we replicated to the source. We cannot recognize an
+      // echo whose original was deleted here. So if a client may have deleted one (`isSealed`),
+      // also excuse every version older than a recognized echo (`isBelowEcho`).
       if (!isEcho && !(isSealed && isBelowEcho)) findings.problems.push(about(entry, LATE));
       isBelowEcho ||= isEcho;
     } else if (!isOwn) {
@@ -116,8 +120,8 @@ function isEchoIn(echoes: ReadonlySet<string>, { versionId, etag }: SourceEntry)
 }
 
 /**
- * Plans the copy of a source version that this cluster lacks, or reports why it cannot be imported.
- * Plans nothing once a client has changed the key in this cluster.
+ * Returns the import plan's item for a source version that this cluster lacks. Returns none if a
+ * client has changed the key here, or if the version cannot be imported (noted in `findings`).
  */
 function newSlot(
   entry: SourceEntry,
@@ -137,7 +141,7 @@ function reject(entry: SourceEntry, reason: string, { problems, rejectedIds }: F
   rejectedIds.push(entry.versionId);
 }
 
-/** Compares id, ETag and size. Overwrites reuse the id `null`, so its time is compared too. */
+/** Compares id, ETag and size. Overwrites reuse the id `null`, so for it Last-Modified too. */
 export function isSameVersion(entry: SourceEntry, head: VersionHead): boolean {
   const hasSameTime = wholeSeconds(entry.lastModifiedMs) === wholeSeconds(head.lastModifiedMs);
   return (
@@ -160,7 +164,10 @@ export function about({ versionId }: { readonly versionId: string }, problem: st
   return `version ${versionId}: ${problem}`;
 }
 
-/** The version ids and ETag that identify our own version's replica in the store we import from. */
+/**
+ * We may have replicated a version to the store that we import from. Returns the version ids and
+ * ETag by which to recognize that copy.
+ */
 function echoesOf({ versionId, etag, replication = {} }: VersionHead): string[] {
   const copyIds = Object.values(replication).flatMap(({ copyIds = [] }) => copyIds);
   return [...(versionId === 'null' ? [] : [versionId]), etag, ...copyIds];
@@ -176,7 +183,7 @@ function whyNotAdded(entry: SourceEntry, head: VersionHead | undefined, sides: K
   return isStepBack ? 'the source has gone back to an older object; we keep the newer one' : null;
 }
 
-/** Gives each new version a sort key: its timestamp, adjusted to keep the source's order (K2). */
+/** Gives each version to import a sort key: its timestamp, adjusted to keep the original order. */
 function assignPositions(
   slots: readonly VersionSlot[],
   { here, nowMs }: KeySides,
@@ -189,7 +196,7 @@ function assignPositions(
   let [below, floor] = [0, 0];
   for (const slot of slots.toReversed()) {
     if (slot.head === undefined) {
-      // Order the source's current version as newer than every version imported earlier.
+      // The source's current version, `slots[0]`, must sort above the newest imported one, `top`.
       if (slot === slots[0] && top !== undefined) below = Math.max(below, positionOf(top));
       const timeMs = Math.max(POSITION_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
       slot.position = Math.max(Math.floor(timeMs) * POSITIONS_PER_MS, below + 1);

@@ -45,14 +45,17 @@ const RETRY_MS_MIN = 10_000;
 const RETRY_MS_MAX = 24 * 3_600_000;
 const EXISTS_SINCE_APPLY_VERSION = 28;
 const PAGE_VERSIONS = 100;
-/** Most versions of a key whose Object Lock a client request rechecks at the import source. */
+/**
+ * The import source may lock a version after we copied it. So a sync on behalf of a client request
+ * rereads the Object Lock of this many of the key's newest versions.
+ */
 const LOCK_CHECKS_MAX = 20;
 const KEPT =
   'a key that a client has changed here keeps the versions that the source deletes later';
 const BEHIND = 'it has other tags or a stronger lock at the source, but a client has the key here';
 const GONE = 'the source has deleted it, and it is still here';
 
-/** Stored for a key to make the background import visit it, even if the source never lists it. */
+/** A blank sync report. Storing it makes the import visit a key that the source never lists. */
 export const UNSEEN: KeyReport = { problems: [], stamp: '', attempts: 0, retryMs: 0 };
 
 /** A key's versions at the import source (`there`) and in this cluster (`here`). */
@@ -65,10 +68,10 @@ export interface KeyView {
 
 export interface SyncOptions {
   readonly depth: Depth;
-  /** True to delete imported versions once a second look confirms that the source lacks them. */
+  /** True to delete an imported version once two syncs have found it missing at the source. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** True if a client request caused the sync. Problems then go unrecorded, to prevent flooding. */
+  /** True if a client request caused the sync. No problem report is then stored for the key. */
   readonly isForClient?: boolean;
 }
 
@@ -81,8 +84,8 @@ export interface KeyOutcome extends Pick<KeyPlan, 'rejectedIds'> {
 }
 
 /**
- * Synchronizes one key from the source, starting from `view` if given. After a failure, it reads
- * both sides again and retries once, because the key may have changed.
+ * Synchronizes one key from the import source. `view` has its versions on both sides, if already
+ * read. After a failure, it rereads both sides and retries once, as the key may have changed.
  *
  * @throws SourceError when the source is down; the errors of this cluster
  */
@@ -96,7 +99,7 @@ export async function syncKey(
   const counts = { ...NO_COUNTS };
   let attempt = new Attempt(work, location, options, counts);
   await attempt.run(view);
-  // After a failure, throw if the source is down, so that an outage is not reported for every key.
+  // If the source store is down, throw instead of blaming this key. Otherwise retry once.
   if (attempt.hasFailed) {
     await requireSource(work);
     attempt = new Attempt(work, location, options, counts);
@@ -202,7 +205,8 @@ class Attempt {
 
   async #look(): Promise<KeyView> {
     const work = this.#work;
-    // Read our side first, or a version imported meanwhile would look deleted at the source.
+    // Read the local versions before the import source's. In the other order, a version created and
+    // imported between the two reads would look deleted at the source.
     const [here, record] = await Promise.all([
       versionsHere(work, this.#location),
       recordOf(work, this.#location),
@@ -219,7 +223,7 @@ class Attempt {
     }
   }
 
-  /** Rechecks by HEAD the source's ETags that are empty, differ from ours, or are being retried. */
+  /** Returns the source's versions, using HEAD to confirm listed ETags that may be wrong. */
   async #confirmEtags(isRetry: boolean): Promise<SourceEntry[]> {
     const ours = new Map(this.view.here.map(({ versionId, etag }) => [versionId, etag]));
     const confirmed = [];
@@ -254,8 +258,8 @@ class Attempt {
   }
 
   /**
-   * If the import source dates a key's oldest version in the future, marks it as existing since the
-   * bucket's creation. Otherwise a point-in-time restore would delete the key as too new.
+   * If a key's oldest imported version has a Last-Modified in the future, marks it as existing
+   * since the bucket's creation. Otherwise a point-in-time restore would delete it as too new.
    */
   #dated({ entry, origin }: Addition): Addition {
     const { bucket, context } = this.#work;
@@ -281,7 +285,8 @@ class Attempt {
     // An earlier import of this key reported a problem, so recheck it fully, byte for byte.
     if ((this.view.record?.report?.attempts ?? 0) > 0) return 'bytes';
     const { depth, isForClient = false } = this.#options;
-    // The source may have locked the version after we copied it, so recheck for client requests.
+    // The source may have locked the version after we copied it. If its listing does not show locks
+    // (`marks`), a sync that serves a client request checks them with a HEAD.
     const mayBeLocked = this.#work.there.hasObjectLock && entry.marks === undefined;
     return isForClient && mayBeLocked && newerCount < LOCK_CHECKS_MAX ? 'headers' : depth;
   }
@@ -323,14 +328,14 @@ class Attempt {
   }
 }
 
-/** Returns `there`. If its newest version was already imported, it gets our copy's timestamp. */
+/** Gives the source's newest version the timestamp of its imported copy in `here`, if any. */
 function withKnownTime([served, ...older]: KeyView['there'], here: KeyView['here']): SourceEntry[] {
   if (served === undefined) return [];
   const copy = here.find((head) => head.isImported === true && hasSameContent(served, head));
   return [{ ...served, lastModifiedMs: (copy ?? served).lastModifiedMs }, ...older];
 }
 
-/** Describes an error that concerns one version. Rethrows any other error. */
+/** Turns an error into the reason why one version was not imported. Rethrows broader failures. */
 function problemOf(error: unknown): string {
   if (error instanceof SourceError) return error.message;
   if (hasCode(error, 'OBJECT_LOCKED')) return 'its lock here forbids what the source has done';

@@ -10,12 +10,12 @@ import type { ListedVersion } from '@azimuth/s3-protocol';
 import { SourceError } from './source-store';
 import type { SourceCall, SourceStore } from './source-store';
 
-/** Response bytes allowed per listing entry. A larger page is requested again in parts. */
+/** A listing response may have this many bytes per entry. If larger, we ask for fewer entries. */
 export const ENTRY_BYTES = 8 * 1024;
 const TAGS_MAX = 10;
 
 export interface MarkedVersion extends ListedVersion {
-  /** Tags and Object Lock from MinIO's extended listing. Null if it omitted this version's. */
+  /** The version's tags and Object Lock. Null if MinIO's extended listing did not give them. */
   readonly marks?: Marks | null;
 }
 
@@ -43,7 +43,8 @@ export async function withMarks(
   try {
     const query = { ...call.query, metadata: 'true' };
     const { body } = await source.send({ ...call, query }, signal);
-    // Split at every start tag, so that XML injected by a tenant cannot hide a real version.
+    // Tenants can inject XML into MinIO's response. Split at every start tag instead of parsing, so
+    // that injected markup cannot hide a real version.
     const [, ...versions] = body.toString().split('<Version>', PAGE_ENTRIES_MAX + 2);
     for (const fields of versions.length > PAGE_ENTRIES_MAX ? [] : versions) {
       const key = unescape(textOf(fields.slice(0, ENTRY_BYTES), 'Key').replaceAll('+', ' '));

@@ -23,7 +23,7 @@ import type { SourceStore } from './source-store';
 
 export const VERSIONS_PER_KEY_MAX = 100_000;
 const PAGE_PARTS = 8;
-/** The smallest listing page. MinIO treats a listing of one entry as a key lookup. */
+/** The smallest listing page. Not 1, for which MinIO looks up the prefix as a key instead. */
 const SMALLEST_PAGE = { entries: 2, bytesMax: 16 * 1024 * 1024 };
 const RELISTED_PAGE_ENTRIES = 769;
 /** How many subfolders of one folder a walk remembers. Beyond that, it may visit one twice. */
@@ -125,8 +125,8 @@ export async function* listKeys(
       versions.clear();
     }
     key = entry.key;
-    // The source lists a key's versions again if the pagination marker's version was deleted. Keep
-    // only the later occurrence of each version.
+    // If the last version of a listing page is deleted before the next page is read, the source
+    // store lists that key's versions again. Keep only the later occurrence of each version.
     versions.delete(entry.versionId);
     if (versions.size <= VERSIONS_PER_KEY_MAX) versions.set(entry.versionId, entry);
   }
@@ -210,7 +210,7 @@ async function readPage(
 ): Promise<SourcePage> {
   const { bucket, operation, limit = PAGE_ENTRIES_MAX } = listing;
   const isSmallest = limit <= SMALLEST_PAGE.entries;
-  // Allow one extra entry's bytes for the markers and the prefix.
+  // The `+ 1` leaves room for the response's other fields, such as Prefix and NextMarker.
   const call = {
     bucket,
     query: listQuery(listing, cursor),
@@ -228,7 +228,7 @@ async function readPage(
       const fewer = Math.max(SMALLEST_PAGE.entries, Math.floor(limit / PAGE_PARTS));
       return readPage(source, { ...listing, limit: fewer }, cursor, signal);
     }
-    // MinIO refuses a prefix that none of its keys can have.
+    // MinIO rejects a prefix that is invalid in its keys. No key matches, so the page is empty.
     if (/^XMinioInvalid(?:Object|Resource)Name$/.test(error.code))
       return { entries: [], prefixes: [], next: null };
     if (operation === 'ListObjects' || error.status !== 501) throw error;

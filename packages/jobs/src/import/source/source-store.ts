@@ -4,7 +4,7 @@ import { encodeKey, encodeQuery, S3Session, textOf } from '@azimuth/s3-protocol'
 import type { QueryParameters, S3ClientResponse, S3Call, S3Endpoint } from '@azimuth/s3-protocol';
 
 const MESSAGE_LENGTH_MAX = 200;
-/** The code of a {@link SourceError} for a response above its limit. */
+/** The code of a {@link SourceError} for a response body that exceeds the request's size limit. */
 export const TOO_LONG = 'ResponseTooLong';
 const SUBRESOURCE_BYTES_MAX = 16 * 1024;
 const DONE = new StoreError('CANCELLED');

@@ -25,7 +25,7 @@ export interface SourceBucket {
   readonly source: SourceStore;
   readonly name: string;
   readonly hasObjectLock: boolean;
-  /** This cluster's region. An imported legal hold counts as placed by this region. */
+  /** This cluster's region. Legal holds are tracked per region, and imported ones go under it. */
   readonly region: string;
   readonly signal: AbortSignal;
 }
@@ -90,14 +90,18 @@ export async function lookAtKey(
     return found === null ? { versions } : { versions: [found.entry], isHidden: true };
   }
   const served = (await headVersion(bucket, key, null).catch(unlessUnreadable))?.entry;
-  // If HEAD finds a delete marker, trust the listing: some stores omit the marker's version id.
+  // HEAD normally overrides the listing on which version is current. It cannot for a delete marker,
+  // because some stores omit the marker's version id from the HEAD response.
   if (served === undefined || served.isDeleteMarker) return { versions };
   const listed = versions.find(({ versionId }) => versionId === served.versionId);
   const latest = listed?.isDeleteMarker === false ? listed : served;
   return { versions: withLatest(latest, versions), isHidden: listed === undefined };
 }
 
-/** True if MinIO does not list a key, say `a/b/c`, because a parent such as `a` is an object. */
+/**
+ * True if the source is MinIO and a parent path of `key` is an object, as `a` may be for `a/b/c`.
+ * MinIO omits such keys from its listings.
+ */
 export async function isBelowMinioObject(bucket: SourceBucket, key: string): Promise<boolean> {
   if (!bucket.source.isMinio) return false;
   for (let end = key.indexOf('/', 1); end > 0; end = key.indexOf('/', end + 1)) {
@@ -124,13 +128,13 @@ export async function withServedEtag(
   return isSame ? { ...entry, etag: served.etag } : entry;
 }
 
-/** Maps a SourceError to null, so one version cannot block others. Copying it reports the error. */
+/** Maps a SourceError to null. It is reported later, when the version fails to be copied. */
 function unlessUnreadable(error: unknown): null {
   if (error instanceof SourceError) return null;
   throw error;
 }
 
-/** The version id to request. None for the latest `null` version: some stores reject that id. */
+/** The version id to send, if any. Some stores reject the id "null" for a current version. */
 export function idOf({ versionId, isLatest }: SourceEntry): string | null {
   return versionId === 'null' && isLatest ? null : versionId;
 }
@@ -168,7 +172,7 @@ export function requireSameEtag(headers: SourceHeaders, { etag }: SourceEntry): 
  * not read, so they are requested separately, which turns a missing permission into an error.
  *
  * @param asksForTags requests the tags even when the headers report none
- * @param here the Object Lock state of our copy
+ * @param here our copy's Object Lock state; its legal hold is reused if the source agrees
  */
 export async function attributesIn(
   bucket: SourceBucket,

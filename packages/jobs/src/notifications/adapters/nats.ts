@@ -1,7 +1,7 @@
 import { BROKER_TIMEOUT_MS, credentialsOf, ipAddressOf } from '../brokers/broker';
 import type { Broker, BrokerAddress } from '../brokers/broker';
 
-/** Publishes to JetStream. A stream must cover the subject; it drops repetitions by their id. */
+/** Connects to NATS JetStream. The server must already have a stream for the subject `topic`. */
 export async function connectNats({ url, topic }: BrokerAddress): Promise<Broker> {
   const [{ connect }, { jetstream }] = await Promise.all([
     import('@nats-io/transport-node'),

@@ -20,7 +20,7 @@ export interface BrokerAddress {
   readonly topic: string;
 }
 
-/** One connection. It neither retries nor reconnects: after an error, its owner opens a new one. */
+/** A connection to a message broker. It never retries or reconnects: replace it after an error. */
 export interface Broker {
   /** Resolves when the receiver has confirmed the message. */
   publish(message: Message): Promise<unknown>;
@@ -34,7 +34,7 @@ export function credentialsOf(url: URL): { readonly username: string; readonly p
   return { username: decodeURIComponent(url.username), password: decodeURIComponent(url.password) };
 }
 
-/** The host of `url` if it is an IP address. TLS checks it too, but must not send it as a name. */
+/** Returns the host of `url` if it is an IP address, which TLS must not send as the SNI name. */
 export function ipAddressOf(url: URL): string | undefined {
   const host = url.hostname.replace(/^\[|\]$/g, '');
   return isIP(host) === 0 ? undefined : host;

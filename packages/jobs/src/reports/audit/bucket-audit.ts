@@ -45,8 +45,9 @@ const BUCKETS_PER_FILE = 1_000;
 const MIB = 1024 * 1024;
 const FILE_LENGTH_MAX = 8 * MIB;
 /**
- * Size limits, in JSON characters, for an audit's lists of who can access each bucket. Each limit
- * is divided equally among accounts and their buckets, so one large policy cannot crowd out others.
+ * Size limits, in JSON characters, for an audit's lists of who can access each bucket. The limit of
+ * a response or report is split equally among accounts, and an account's share among its buckets,
+ * so one large policy cannot crowd out others.
  */
 const REACH_LENGTH_MAX = {
   bucket: 4 * MIB,
@@ -76,7 +77,7 @@ export function auditSchedules(access: DocumentAccess): Documents<AuditSchedule>
   return new Documents(access, 'bucket-audit');
 }
 
-/** Reads the account directory from the root leader, so it also works outside a gateway. */
+/** Reads all accounts from the leader of the root Raft group, without using a cache. */
 export async function readAccounts({ metadata, view }: Omit<AuditAccess, 'clock'>) {
   const { settings } = view.map();
   const identities = IdentityTable.of(

@@ -272,7 +272,7 @@ function isNearlyUsed(quota: Quota, used: Amount): boolean {
   return exceedsQuota(quota, used, { bytes: used.bytes / 9, versions: used.versions / 9 });
 }
 
-/** Recommended settings. A deviation is a low-severity finding, unless an operator rule applies. */
+/** Recommended bucket settings. The audit expects them unless the operator requires others. */
 const ADVISED: Partial<Settings> = {
   versioning: 'enabled',
   recoveryWindow: true,
@@ -280,7 +280,7 @@ const ADVISED: Partial<Settings> = {
   acls: false,
 };
 
-/** Required bucket settings, by bucket name pattern. Later rules override earlier ones. */
+/** The settings that the audit expects of buckets, by name pattern. Later rules win. */
 export const baselineSchema = z.strictObject({
   rules: z
     .array(

@@ -31,7 +31,7 @@ export class BucketReach {
   readonly #identities: IdentitySnapshot;
   readonly #accounts: AccountDirectory;
   readonly #task: BackgroundTask;
-  /** A policy cache that retains only the current bucket's policy. */
+  /** With a size limit of 0, the cache keeps only the most recently compiled policy. */
   readonly #cache = new PolicyCache(0);
   /** Identity policy indexes by account id, built only for the owners of audited buckets. */
   readonly #byAccount = new Map<string, IdentityReach>();
@@ -45,9 +45,9 @@ export class BucketReach {
   }
 
   /**
-   * Lists who can access a bucket, ignoring object ACLs. `grants` is what the bucket's policy and
-   * ACL allow, which includes all access from other accounts. `reach` adds what the IAM policies of
-   * the owner's users and roles allow.
+   * Returns two lists of who can access a bucket, ignoring object ACLs. `grants` is what the
+   * bucket's policy and ACL allow, which includes all access from other accounts. `reach` adds what
+   * the IAM policies of the owner's users and roles allow.
    * @param lengthMax truncates `reach` to this many characters of JSON
    */
   async of(bucket: BucketRecord, lengthMax: number) {
@@ -69,7 +69,7 @@ export class BucketReach {
     return { grants, reach, isReachTruncated: left < 0 };
   }
 
-  /** The rule that makes a bucket public in spite of Block Public Access (P-5, P-6, P-7). */
+  /** What makes a bucket public once its Block Public Access settings apply (P-5, P-6, P-7). */
   publicBy(bucket: BucketRecord): 'policy' | 'ACL' | null {
     if (
       this.#hasPublicPolicy(bucket) &&

@@ -73,7 +73,7 @@ export class IdentityReach {
     }
   }
 
-  /** Yields the principals whose policies may allow access to `bucket`, once per matching rule. */
+  /** Yields the principals whose IAM policies may allow access to `bucket`. Some may repeat. */
   *of(bucket: string): Generator<Reach> {
     const objects = `arn:aws:s3:::${bucket}/`;
     for (let { length } = objects; length >= 0; length -= 1)

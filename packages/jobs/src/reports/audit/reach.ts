@@ -37,7 +37,7 @@ export interface Reach {
   /** The rights granted. Empty if the grant covers only actions that the audit does not track. */
   readonly rights: readonly Right[];
   readonly why: string;
-  /** Conditions, denials and boundaries that may narrow the access. */
+  /** The policy conditions, denials and permissions boundaries that may restrict this grant. */
   readonly limits: readonly string[];
 }
 

@@ -126,7 +126,6 @@ export function columnsOf(
   ];
 }
 
-/** The bucket properties that all inventory rows share. */
 function factsOf(bucket: BucketRecord, dayMs: number) {
   const hasAcls = ownershipOf(bucket) !== 'BucketOwnerEnforced';
   const ownersAcl = aclCell(privateAcl(bucket.owner));

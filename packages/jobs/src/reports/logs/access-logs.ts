@@ -33,7 +33,7 @@ interface LogFile {
   sizeBytes: number;
   /** When the file must be delivered, by the monotonic clock. */
   dueMs: number;
-  /** The object key, set at the first delivery attempt. No lines are added after that. */
+  /** The log file's S3 key, set at the first delivery attempt. No lines are added after that. */
   key?: string;
 }
 
@@ -59,7 +59,7 @@ export class AccessLogs {
       this.#add(object.bucket, timeMs, () => entryOfObject(served, object, hostId));
   }
 
-  /** Subscribes to a bucket's event log for lifecycle actions, which no request causes. */
+  /** Subscribes to a bucket's events, so that its access log also shows lifecycle actions. */
   subscriptionsOf(bucket: BucketRecord): Subscription[] {
     if (bucketConfiguration(bucket, 'logging') === null || lifecycleOf(bucket) === null) return [];
     return [
@@ -150,7 +150,7 @@ export class AccessLogs {
         'cannot deliver an access log',
       );
       file.dueMs = context.clock.monotonicMs() + RETRY_MS;
-      // Drop logs that the target bucket rejects, so that they do not fill the shared buffer.
+      // Retry only temporary failures, or undeliverable logs would fill the buffer of all buckets.
       const isTemporary = signal.aborted || toS3Error(error).status >= 500;
       if (isTemporary && nowMs - file.firstMs < KEPT_MS_MAX) return;
       count('access-log', 'dropped', lines.length);

@@ -20,7 +20,7 @@ import { isDataEvent, isReadOnly, isTrailProbe, privilegedEvent, trailEvent } fr
 import { TrailOutbox } from './trail-outbox';
 import type { Pending } from './trail-outbox';
 
-/** Target size of an audit log file. It must fit a message broker's usual limit of 1 MiB. */
+/** Target size of an audit log file. It may be sent to a message broker, so keep it under 1 MiB. */
 const FILE_LENGTH = 256 * 1024;
 const WAITING_LENGTH_MAX = 64 * 1024 * 1024;
 const ANCHORS_MAX = 5_000;
@@ -28,14 +28,14 @@ const NO_ACCOUNT = '';
 export const TRAIL_NAME = 'default';
 
 export interface TrailSettings {
-  /** Identifies the destination. A new id makes each gateway start a new hash-chained audit log. */
+  /** Identifies where audit logs go. When it changes, each gateway starts a new hash chain. */
   readonly trailId: string;
   readonly destination:
     | { readonly bucket: ChosenBucket }
     | { readonly directory: string }
     | { readonly target: string };
   readonly dataEvents: 'none' | 'writes' | 'all';
-  /** Incremented to test the audit trail. Gateways that can write the trail echo the value. */
+  /** Incremented to request a test. Gateways that can write the audit log report the new value. */
   readonly probe: number;
 }
 
@@ -51,9 +51,9 @@ interface Chain {
   readonly id: string;
   readonly trailId: string;
   end: ChainEnd;
-  /** Sequence number of the last "can you write the audit log?" test that this gateway passed. */
+  /** The last `TrailSettings.probe` that this gateway echoed to prove it can write audit files. */
   probe: number;
-  /** The audit file being delivered. Retries resend it unchanged, or the hash chain would fork. */
+  /** The audit file being delivered. Later files include its hash, so retries must not alter it. */
   unsent: (TrailFile & { readonly records: number; readonly droppedEvents: number }) | null;
 }
 
@@ -70,7 +70,7 @@ export class AuditTrail {
   /** The last settings seen, used to deliver the remaining events after auditing is turned off. */
   #settings: TrailSettings | null = null;
   #chain: Chain | null = null;
-  /** Audit events of admin calls that bypassed the gateways, which this gateway will deliver. */
+  /** Admin audit events that this gateway took from a cluster-wide queue and has yet to log. */
   #claimed: Pending | null = null;
 
   constructor(reports: ReportContext, intervalMs: number) {
@@ -105,7 +105,7 @@ export class AuditTrail {
   #enqueue(accountId: string, text: string, isChange: boolean): void {
     const { clock } = this.#reports.context;
     // Cap each account's queued events, so that its flood cannot crowd out other accounts.
-    // Configuration changes have a higher cap, so that a flood cannot hide them.
+    // Configuration changes get the higher cap, `overhead`, so that a flood cannot hide them.
     if (!this.#quota.fits(accountId, text.length, isChange ? 'overhead' : 'share')) {
       this.#droppedEvents += 1;
       this.#reports.count('audit-trail', 'dropped');
@@ -158,7 +158,8 @@ export class AuditTrail {
 
   async #claimOutbox(): Promise<void> {
     const { context, count } = this.#reports;
-    // While our audit log writes fail, leave the cluster-wide event queue to other gateways.
+    // Claim no more events from the cluster-wide queue while we still hold undelivered ones. If our
+    // writes are failing, another gateway can then take them.
     if (this.#claimed !== null || this.#chain?.unsent != null) return;
     this.#claimed = await this.#documents.outbox.claim(context.clock.wallMs());
     if (this.#claimed === null) return;
@@ -176,7 +177,8 @@ export class AuditTrail {
     for (let left = this.#waiting.length; left > 0;) {
       chain.unsent ??= this.#nextFile(chain);
       const { end, records, droppedEvents } = chain.unsent;
-      // Record the hash first: after a crash, a file without a recorded hash would look forged.
+      // Save the audit file's hash in the cluster metadata before delivering the file. In the other
+      // order, a crash could leave a file with no saved hash, which would look forged.
       await this.#anchor(chain, end, false);
       await this.#send(settings, chain.id, chain.unsent, signal);
       this.#reports.count('audit-trail', 'delivered');

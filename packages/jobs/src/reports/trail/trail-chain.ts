@@ -14,12 +14,12 @@ const fileSchema = z.object({
 export type ChainEnd = Readonly<z.infer<typeof endSchema>>;
 export const EMPTY_CHAIN: ChainEnd = { length: 0, hash: '', timeMs: 0 };
 
-/** A hash chain's end, stored in the metadata so that truncation can be detected. */
+/** The end of an audit log's hash chain, stored in the metadata to detect a truncated log. */
 export interface ChainAnchor extends ChainEnd {
   readonly trailId: string;
   /** True once the gateway has closed this audit log hash chain. It stays false after a crash. */
   readonly isClosed: boolean;
-  /** Sequence number of the last "can you write the audit log?" test that the gateway passed. */
+  /** Echoes a counter in the audit log's settings, to prove that the gateway can still log. */
   readonly probe: number;
 }
 
@@ -91,8 +91,9 @@ export async function verifyTrail(
 /**
  * Finds gateways that stopped writing the audit trail without a clean shutdown.
  *
- * @param anchors the recorded end of each hash chain of audit files; one gateway writes a chain.
- * @param probe a counter that working gateways echo in their anchor. A lower one means stopped.
+ * @param anchors the last record that each gateway published about its hash chain of audit files.
+ * @param probe a counter that is raised to test the gateways. Each working gateway copies it into
+ *   its record, so a record with a lower value belongs to a stopped gateway.
  * @param isExpected false for a time outside the period being verified.
  */
 export function findStops(

@@ -6,7 +6,7 @@ import { isTrailProbe } from './trail-event';
 import type { PrivilegedCall } from './trail-event';
 
 const NAME = 'default';
-/** Maximum bytes of queued audit events (several hundred): half the metadata record size limit. */
+/** Size limit of the audit event queue. It is half of what one metadata record may hold. */
 const OUTBOX_BYTES_MAX = 128 * 1024;
 /** How long one gateway has to deliver the queued audit events before another may take over. */
 const CLAIM_MS = 60_000;
@@ -47,7 +47,7 @@ export class TrailOutbox {
   async claim(nowMs: number): Promise<Pending | null> {
     const isFree = (pending: Pending | null | undefined): pending is Pending =>
       pending != null && Math.abs(nowMs - (pending.claimedMs ?? -Infinity)) >= CLAIM_MS;
-    // Check the cached view first, so that an idle gateway sends no request.
+    // Check the cached copy of the queue first, to avoid an RPC when there is nothing to claim.
     if (!isFree(this.#documents.all().get(NAME))) return null;
     let claimed: Pending | null = null;
     await this.#documents.update(NAME, (before) => {
@@ -57,7 +57,7 @@ export class TrailOutbox {
     return claimed;
   }
 
-  /** Removes delivered audit events from the queue, and lets any gateway deliver the rest. */
+  /** Removes the `claimed` audit events after delivery, and releases our lock on the queue. */
   async remove(claimed: Pending): Promise<void> {
     const ids = new Set(claimed.calls.map(({ eventId }) => eventId));
     await this.#documents.update(NAME, (before) => {

@@ -37,7 +37,7 @@ export interface LifecycleAction extends RuleDate {
 export interface PlannedVersion {
   readonly head: VersionHead;
   readonly actions: readonly LifecycleAction[];
-  /** When the first action would be due, if pending replication is blocking it (L-20). */
+  /** Set while `actions` wait for the version to be replicated: their earliest due time (L-20). */
   readonly waitsFromMs?: number;
 }
 
@@ -50,7 +50,7 @@ export class LifecyclePlanner {
   readonly #dayMs: number;
   readonly #tierRules: readonly TierRule[];
   #successorMs = Infinity;
-  /** How many newer noncurrent versions of the current key the scan has seen. */
+  /** Noncurrent versions of the key seen so far. The scan goes from newest to oldest. */
   #newer = 0;
 
   constructor(bucket: BucketRecord, dayMs: number) {
@@ -164,7 +164,7 @@ export class LifecyclePlanner {
   #ofClass(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (isMonitored(head)) return this.#ofTiers(head, nowMs);
     if (!isArchived(head) || head.transitionedMs !== undefined) return [];
-    // For speed, a PUT to an archive class does not archive the data. Plan that step now (S-11).
+    // A PUT to an archive class (S-11) skips compression. A transition to the same class does it.
     const effect = { kind: 'transition', storageClass: head.storageClass } as const;
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }
@@ -181,7 +181,8 @@ export class LifecyclePlanner {
     ];
     const present = coldnessOf(head.accessTier);
     const reached = moves.filter(({ dueMs }) => dueMs <= nowMs).map(({ tier }) => coldnessOf(tier));
-    // Only a restore brings a version out of an archive tier.
+    // The warmest tier allowed: the coldest one that is already due. An archived version also stays
+    // at least as cold as it is, because only a restore may take it out of the archive.
     const warmest = Math.max(...reached, isArchived(head) ? present : 0);
     return moves
       .filter(({ tier }) => coldnessOf(tier) >= warmest && coldnessOf(tier) !== present)
@@ -194,7 +195,7 @@ export class LifecyclePlanner {
   }
 }
 
-/** Returns the action that wins among those that are due; null when none is due (L-14). */
+/** Returns the due action with the highest precedence (deletion first, L-14), or null. */
 export function dueAction(
   actions: readonly LifecycleAction[],
   nowMs: number,
@@ -216,8 +217,8 @@ export function lifecycleStamp(head: VersionHead): string {
     accessTier,
     accessedMs,
     restore?.tier,
-    // Include encryption, so that a transition that began before the version was encrypted fails
-    // its compare-and-set instead of committing a plaintext copy.
+    // Encrypting a version must change its fingerprint. Otherwise a storage class transition that
+    // began earlier could still commit its plaintext copy.
     ...(head.encryption === undefined ? [] : ['encrypted']),
   ]);
 }
@@ -239,9 +240,9 @@ function transitionOf({ storageClass }: LifecycleStep): LifecycleEffect | null {
 }
 
 /**
- * Drops the transitions that S3 forbids (L-13). If a rule targets the version's current storage
- * class, it also overrides transitions due no later to an earlier `TRANSITION_CLASSES` entry
- * (L-14).
+ * Drops the transitions that S3 forbids (L-13), and those that lose a conflict between rules. Of
+ * two due transitions, the class listed later in `TRANSITION_CLASSES` wins (L-14). A transition to
+ * the version's current class changes nothing, but still competes with those due by its own date.
  */
 function possibleOf(all: readonly LifecycleAction[], head: VersionHead): LifecycleAction[] {
   const isByRule = ({ rule }: LifecycleAction): boolean => rule !== NO_RULE;

@@ -59,7 +59,7 @@ export function lifecycleRulesFor(
   );
 }
 
-/** Returns when a step is due: on its date, or at midnight `days` after `sinceMs` (L-5, L-6). */
+/** A lifecycle action is due on its date, or at midnight `days` days after `sinceMs` (L-5, L-6). */
 export function dueMsOf(
   { days = 0, dateMs }: LifecycleStep,
   sinceMs: number,

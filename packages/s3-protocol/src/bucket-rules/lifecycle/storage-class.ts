@@ -7,7 +7,7 @@ export interface StorageClass {
   readonly spread: Spread;
   /** True when RestoreObject must come before a read. */
   readonly isArchive: boolean;
-  /** AWS's minimum storage duration. Azimuth bills nothing, and only counts early deletes (S-3). */
+  /** AWS's minimum storage duration. Not enforced: a metric just counts earlier deletes (S-3). */
   readonly daysMin: number;
 }
 
@@ -58,7 +58,7 @@ const CLASS_OF_TIER: Readonly<Record<AccessTier, string>> = {
 
 type Classed = Pick<VersionHead, 'storageClass' | 'accessTier'>;
 
-/** Returns the class that a version is physically stored in. Each access tier maps to one. */
+/** Returns a version's storage class or, for Intelligent-Tiering, the class backing its tier. */
 export function storageClassOf({ storageClass, accessTier }: Classed): string {
   return accessTier === undefined ? storageClass : CLASS_OF_TIER[accessTier];
 }

@@ -4,11 +4,11 @@ import { S3Error } from '../s3-error';
 import type { PulledSource } from './pulled-source';
 
 /**
- * Size limit of a PostObject form (`multipart/form-data`, RFC 7578), apart from its file, which
- * `PostFormReader` streams. That reader's invariants:
+ * Size limit of a PostObject form (`multipart/form-data`, RFC 7578), not counting its file.
+ * `PostFormReader`, which parses the form, has these invariants:
  *
- * F1 Everything except the content of a file, delimiters included, has at most `FORM_BYTES_MAX`
- *    bytes. So the length of the request gives the file's length a lower and an upper bound.
+ * F1 Everything except the file's content, delimiters included, fits in `FORM_BYTES_MAX`. So the
+ *    file is at most that much shorter than the request body.
  * F2 `#buffer` begins where reading stopped: after a delimiter, or inside a part's content.
  */
 export const FORM_BYTES_MAX = 1024 * 1024;

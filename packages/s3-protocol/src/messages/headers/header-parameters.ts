@@ -5,8 +5,8 @@ import { invalidArgument } from '../s3-error';
 import type { Headers } from './headers';
 
 /**
- * Query parameters that are never treated as headers: the presigned URL's signature fields, and the
- * checksum algorithm, which SDKs add even when they have no body to sign.
+ * The `x-amz-*` query parameters that do not stand in for a header: a presigned URL's signature
+ * fields, and the checksum algorithm, which SDKs add even when they have no body to sign.
  */
 const NO_HEADERS: ReadonlySet<string> = new Set([
   'x-amz-algorithm',
@@ -40,8 +40,8 @@ export const EMPTY_CHECKSUMS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Signed headers that SigV2 presigned URLs repeat in the query. A real header takes precedence, and
- * fails the signature check if it is wrong.
+ * Signed headers that SigV2 presigned URLs repeat in the query. If the request also has the HTTP
+ * header, the signature is checked against the header's value.
  */
 const OF_SIGNATURE_V2: ReadonlySet<string> = new Set(['content-md5', 'content-type']);
 

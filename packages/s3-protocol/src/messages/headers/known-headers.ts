@@ -50,7 +50,7 @@ const OBJECT_STEPS = [
   ...['UploadPart', 'UploadPartCopy', ...UPLOAD_ENDS],
 ];
 
-/** Pairs of request headers and the only write operations on which they are allowed. */
+/** Each entry lists request headers, and the only write operations that accept them. */
 const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonly string[]])[] = [
   [['if-match'], [...OBJECT_WRITES, 'DeleteObject']],
   [['if-none-match'], OBJECT_WRITES],
@@ -68,7 +68,7 @@ const ACCEPTORS: readonly (readonly [headers: readonly string[], writes: readonl
   ],
   [amz('copy-source'), COPIES],
   [amz('copy-source-range'), ['UploadPartCopy']],
-  // Clients also send copy source headers when they create or end a multipart copy.
+  // Also accept these when a multipart copy starts or ends, because clients send them then too.
   [
     [...CUSTOMER_KEY, ...CONDITIONS].map((name) => `x-amz-copy-source-${name}`),
     [...COPIES, 'CreateMultipartUpload', ...UPLOAD_ENDS],

@@ -8,7 +8,7 @@ export const LOCK_MODE = 'x-amz-object-lock-mode';
 export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date';
 export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 export const EVENT_HOLD = 'x-amz-object-lock-event-hold';
-/** Object Lock headers for how long a version stays locked after its `EVENT_HOLD` is turned off. */
+/** Object Lock headers for how long a version stays locked after its hold is released. */
 export const EVENT_HOLD_PERIOD = {
   Days: 'x-amz-object-lock-event-hold-duration-days',
   Years: 'x-amz-object-lock-event-hold-duration-years',
@@ -34,7 +34,7 @@ export function requestsBucketLock(headers: Headers): boolean {
   throw invalidArgument(`Invalid value for ${name}`, name, text);
 }
 
-/** Formats an Object Lock event hold, which lasts until a period after its release, as headers. */
+/** Returns the headers for an event hold, a lock whose retention period starts at its release. */
 export function eventHoldHeaders(hold: EventHold | undefined): Record<string, string> {
   if (hold === undefined) return {};
   if (!hold.isOn) return { [EVENT_HOLD]: 'OFF' };
@@ -50,7 +50,10 @@ export function periodsIn(textOf: (unit: LockPeriod['unit']) => unknown): LockPe
   });
 }
 
-/** Parses another S3 store's Object Lock event hold. It is dated 0, so any local change wins. */
+/**
+ * Parses another S3 store's event hold: an Object Lock that ends a set period after its release.
+ * Its `changedMs` is 0, so that any change made in this cluster counts as newer.
+ */
 export function eventHoldIn(
   status: unknown,
   textOf: (unit: LockPeriod['unit']) => unknown,

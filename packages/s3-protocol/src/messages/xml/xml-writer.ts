@@ -2,7 +2,6 @@
 const S3_NAMESPACE = 'http://s3.amazonaws.com/doc/2006-03-01/';
 const XSI_NAMESPACE = 'http://www.w3.org/2001/XMLSchema-instance';
 const CONTROL_NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
-/** The first line of every response document. */
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
 /** Rendered XML, whose text is already escaped. */
@@ -47,7 +46,7 @@ export function elementOfType(
   return { xml: `<${name} ${attributes}>${render(children)}</${name}>` };
 }
 
-/** A whole S3 response document. */
+/** Serializes an S3 XML response whose root element is `name`. */
 export function xmlDocument(name: string, children: readonly (XmlFragment | null)[]): string {
   return `${XML_DECLARATION}<${name} xmlns="${S3_NAMESPACE}">${render(children)}</${name}>`;
 }

@@ -47,7 +47,7 @@ export class FileInode {
     this.sync(this.version - UNSYNCED_CHANGES_MAX);
   }
 
-  /** Makes the changes up to `version` durable. */
+  /** Makes the file's first `version` changes durable. */
   sync(version: number): void {
     for (const change of this.markClean(version)) this.#durable.apply(change);
   }

@@ -171,7 +171,7 @@ export class MachineFiles {
     return { volume, entries, inode };
   }
 
-  /** The entry that has or would have `path`. @throws ENOENT, ENOTDIR; EBUSY for a mount point */
+  /** Resolves `path` to parent directory and name. @throws ENOENT, ENOTDIR; EBUSY for a mount */
   entry(path: string): Entry {
     const { entries, errorCode } = this.locate(path);
     const entry = entries.at(-1);

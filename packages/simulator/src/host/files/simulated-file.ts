@@ -72,7 +72,7 @@ export class SimulatedFile implements OpenFile {
     try {
       this.#enter('sync');
     } catch (error) {
-      // After a failed sync, Linux marks the pages as clean although they are not on the device.
+      // Mimic Linux: a failed sync marks the pages clean, so a later sync does not write them.
       if (isSystemError(error, 'EIO') || isSystemError(error, 'ENOSPC'))
         this.#inode.markClean(version);
       throw error;

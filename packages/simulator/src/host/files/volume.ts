@@ -36,8 +36,8 @@ interface Transaction {
 }
 
 /**
- * One simulated device with its file system. It promises only what POSIX does: a rename is atomic,
- * and changes of one name stay in order. Each fault method returns the function that ends it.
+ * A simulated device and file system with minimal crash guarantees: a rename is atomic, and changes
+ * to one file name persist in order. Methods that inject a fault return a function to clear it.
  */
 export class Volume {
   readonly device: number;
@@ -77,7 +77,7 @@ export class Volume {
     return () => this.#faults.delete(fault);
   }
 
-  /** Fills the volume except for `freeBytes`. Space that is released later can be used. */
+  /** Occupies all but `freeBytes` of the space that is free now. Returns an undo function. */
   fill(freeBytes = 0): () => void {
     const takenBytes = Math.max(0, this.freeBytes - freeBytes);
     this.#foreignBytes += takenBytes;
@@ -143,7 +143,10 @@ export class Volume {
     this.#usedBytes += file.content.sizeBytes;
   }
 
-  /** Changes directory entries atomically. Earlier changes to `related` entries persist first. */
+  /**
+   * Changes directory entries atomically. The change cannot become durable before earlier changes
+   * to the `related` entries do, such as the creation of a moved file's parent directories.
+   */
   changeEntries(changes: readonly EntryChange[], related: readonly Entry[] = []): void {
     for (const change of changes) {
       this.reference(change.inode, 1);

@@ -167,7 +167,7 @@ class SimulatedDatabase extends MemoryDatabase {
   async #enqueue(work: () => Promise<void>): Promise<void> {
     this.requireOpen();
     const done = this.#tail.then(work);
-    // A failure without I/O takes time too, or a retry loop would never let the clock advance.
+    // Make every failure take simulated time, or a retry loop could spin with the clock frozen.
     const tail = (this.#tail = done.catch(() => this.completion()));
     await tail;
     await done;

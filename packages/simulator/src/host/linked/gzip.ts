@@ -1,6 +1,6 @@
 /**
- * Replaces `common/src/adapters/gzip.ts` in the simulator's bundle. The thread pool would finish at
- * a virtual time that depends on the speed of the real machine.
+ * The simulator's synchronous replacement for `common/src/adapters/gzip.ts`. Asynchronous zlib runs
+ * on real threads, whose timing would make a simulation nondeterministic.
  */
 import { gunzipSync, gzipSync } from 'node:zlib';
 

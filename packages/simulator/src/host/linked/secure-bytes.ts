@@ -8,7 +8,7 @@ export function seedSecureBytes(seed: number): void {
   state = { seed, count: 0 };
 }
 
-/** Bytes that never repeat within a run, and that anyone can predict. */
+/** A deterministic, insecure stand-in for random bytes, so that simulations can be replayed. */
 export function secureBytes(sizeBytes: number): Buffer {
   state.count += 1;
   return createHash('shake128', { outputLength: sizeBytes })

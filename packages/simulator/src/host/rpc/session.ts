@@ -13,8 +13,8 @@ interface SessionOptions {
 }
 
 /**
- * Either end of an RPC connection: its calls and its keepalive. Pings follow the grpc-js schedule,
- * but are sent only while a fault could delay them, so a healthy connection costs no events.
+ * Either end of a simulated RPC connection. Keepalive pings follow the grpc-js schedule, but to
+ * speed up the simulation, they are sent only while an injected fault could delay them.
  */
 export class Session {
   readonly #connection: Connection<Frame>;

@@ -34,7 +34,7 @@ export class SimulatedChannel implements Channel {
   readonly #options: ChannelOptions;
   readonly #waiters = new Set<Waiter>();
   #state: State = { kind: 'idle' };
-  /** Why the last attempt failed. Calls fail at once until an attempt succeeds. */
+  /** Why the last connection attempt failed. While this is set, calls fail at once. */
   #failure: string | null = null;
   #lastId = 0;
 
@@ -98,7 +98,7 @@ export class SimulatedChannel implements Channel {
     this.#state = { kind: 'closed' };
     this.#settle('the channel is closed');
     if (state.kind === 'backoff') state.cancel();
-    // Like grpc-js, do not abort a pending handshake. If it times out, the next gets more time.
+    // Like grpc-js, end only an established connection, and let a pending handshake run on.
     if (state.kind === 'ready') state.session.drain();
   }
 

@@ -27,7 +27,7 @@ export class Stream {
   #sentBytes = 0;
   /** Bytes read for which no window update was sent. */
   #readBytes = 0;
-  /** The callback of the write that has exhausted the window. */
+  /** The callback of the write that is waiting for space in the flow control window. */
   #onWritten: (() => void) | undefined;
 
   constructor({ id, timeoutMs }: StartFrame, clock: Clock, owner: StreamOwner) {
@@ -74,7 +74,7 @@ export class Stream {
     this.#finish(status);
   }
 
-  /** Ends the call at this end, which has no connection to the other. */
+  /** Fails the call locally with UNAVAILABLE, without notifying the peer. */
   disconnect(details: string): void {
     this.#finish({ code: STATUS.UNAVAILABLE, details });
   }

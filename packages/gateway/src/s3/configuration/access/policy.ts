@@ -85,8 +85,8 @@ function decodeText(document: Buffer): string {
 }
 
 /**
- * Rejects a bucket policy that would lock its author out of changing it, unless the request
- * confirms this (P-4). The account root can never be locked out.
+ * Rejects a bucket policy that would lock its author out of changing it, unless the request has
+ * `x-amz-confirm-remove-self-bucket-access` (P-4). The account root can never be locked out.
  */
 async function requireKeptAccess(
   bucket: BucketRecord,

@@ -34,8 +34,8 @@ const REFUSALS = {
 } as const satisfies Partial<Record<keyof PublicAccessBlock, Refusal>>;
 
 /**
- * AccessDenied for a public policy or ACL (P-5). The message gives the reason. For the account of
- * the bucket it also contains the commands that would allow the request.
+ * AccessDenied for a public policy or ACL (P-5). The message gives the reason. If the caller's
+ * account owns the bucket, it also lists the AWS CLI commands that would lift the block.
  *
  * @see https://docs.aws.amazon.com/AmazonS3/latest/userguide/troubleshoot-403-errors.html
  */

@@ -98,7 +98,7 @@ function checkSteps(steps: readonly LifecycleStep[], names: Names): void {
   }
 }
 
-/** Checks that expiration and colder transitions come after transition `first` (L-12, L-13). */
+/** If `then` expires or moves to a colder class, requires it to follow `first` (L-12, L-13). */
 function checkOrder(
   first: LifecycleStep & { readonly storageClass: string },
   then: LifecycleStep,

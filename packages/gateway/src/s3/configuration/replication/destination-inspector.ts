@@ -13,7 +13,7 @@ export interface InspectedDestination {
   readonly target: ReplicationTarget;
   /** The context string that the secret key in `target` was encrypted with, needed to decrypt. */
   readonly secretPurpose: string;
-  /** True when the source bucket has Object Lock (O-25). */
+  /** True if the destination must have Object Lock, because the source bucket has it (O-25). */
   readonly needsLock?: boolean;
 }
 
@@ -61,13 +61,14 @@ export function destinationInspector(
           return 'without-lock';
         if (accountId === null) return stateOf(await get({}), target);
         const state = stateOf(await get({ 'x-amz-expected-bucket-owner': accountId }), target);
-        // Bad credentials look like a wrong owner. Retry without the owner header to tell which.
+        // Bad credentials and a wrong expected owner are both refused. To tell which it was, retry
+        // without `x-amz-expected-bucket-owner`.
         return state === 'refused' && stateOf(await get({}), target) !== 'refused'
           ? 'other-owner'
           : state;
       } catch (error) {
         if (error instanceof StoreError) return 'unreachable';
-        // The response is not valid XML, so the endpoint is not an S3 service.
+        // Only the XML parser throws S3Error here, so the endpoint is not an S3 service.
         if (error instanceof S3Error) return 'missing';
         throw error;
       } finally {

@@ -96,9 +96,9 @@ async function requireRole(role: string, { access, principal }: S3Request): Prom
 const INSPECTIONS_AT_ONCE = 8;
 
 /**
- * Checks that every destination exists, is versioned and accepts its target's credentials (R-1). An
- * unreachable destination passes if it already has rules, so that they can be disabled during its
- * outage.
+ * Checks that every destination bucket exists, is versioned and accepts our credentials (R-1). An
+ * unreachable one passes if the current configuration already replicates to it, so that its rules
+ * can be disabled during its outage.
  *
  * @throws S3Error InvalidRequest, InvalidArgument, ServiceUnavailable.
  */
@@ -131,7 +131,7 @@ async function requireDestinations(
   });
 }
 
-/** Maps destination buckets to expected owners. @throws S3Error InvalidArgument on a conflict */
+/** Each destination's expected owner. @throws S3Error InvalidArgument if two rules disagree */
 function accountsByDestination(
   rules: ReplicationConfiguration['rules'],
 ): ReadonlyMap<string, string | null> {

@@ -7,9 +7,9 @@ import type { OperationContext } from '../../operation';
 import type { S3Request } from '../../request';
 
 /**
- * The version whose tags or annotations a request asks for.
+ * Looks up the version whose tags or annotations a request asks for.
  *
- * @throws S3Error as `requireObject` and `requireVersion`
+ * @throws S3Error any that `requireObject` or `requireVersion` throws
  */
 export async function describedVersion(
   request: S3Request,
@@ -21,7 +21,7 @@ export async function describedVersion(
   return { bucket: location.bucket, head };
 }
 
-/** The compatibility table's note on S3's object annotation API. We store no annotations. */
+/** The note in docs/s3-compatibility.md on S3's object annotations, which we do not store. */
 export const NO_ANNOTATIONS = 'no object has one';
-/** The version id header in responses to annotation requests. */
+/** The version id header in responses of S3 operations such as DeleteObjectAnnotation. */
 export const ANNOTATED_VERSION = 'x-amz-object-version-id';

@@ -20,13 +20,14 @@ export const putObjectAcl: Operation = {
     const { head } = await requireVersion(location, query, request, context);
     const aclFor = await readRequestedAcl(request, bucket, 'object', context);
     const changeOf = (found: VersionHead | null): VersionChange => {
-      // V-23: change exactly the version whose owner we know. By now another version may be the
-      // current one, or another owner's version may have the id `null`.
+      // The ACL depends on the version's owner, so pin the update to the version that we read, by
+      // id and `sequence` (V-23). The id alone is not enough: a new version may reuse the id
+      // `null`.
       const { owner, sequence, ...version } = found ?? head;
       const acl = storedAcl(aclFor(owner), owner);
       return { versionId: version.versionId, sequence, acl };
     };
-    // Where ACLs are disabled, an accepted request changes nothing.
+    // `BucketOwnerEnforced` disables ACLs: validate the request, but change nothing.
     const isEnforced = ownershipOf(bucket) === 'BucketOwnerEnforced';
     if (isEnforced) aclFor(bucket.owner);
     const changed = isEnforced

@@ -62,7 +62,7 @@ export const updateObjectEncryption: Operation = {
       usesBucketKey,
       context: old.context,
     });
-    // Commit only if the version is unchanged. `stamp` is a fingerprint of its tags, ACL and lock.
+    // Commit only if the data key, tags, ACL and lock are still as read above.
     const seen = {
       versionId: head.versionId,
       stamp: lifecycleStamp(head),
@@ -106,7 +106,8 @@ function requireChangeable(head: VersionHead, nowMs: number): VersionEncryption 
   if (encryption?.mode !== 'SSE-S3' && encryption?.mode !== 'SSE-KMS') {
     throw invalidRequest('Only source objects encrypted with SSE-S3 or SSE-KMS are supported.');
   }
-  // Never rewrap a locked version: deleting the new KMS key would destroy it (P6).
+  // Never change the KMS key of a version under Object Lock: deleting the new key would then make
+  // it unreadable, and so defeat the lock.
   if (isLocked(head, nowMs)) throw new StoreError('OBJECT_LOCKED');
   return encryption;
 }

@@ -48,7 +48,7 @@ type Entry = ReturnType<typeof parseEntry>;
 
 /**
  * Limits how many keys a gateway's DeleteObjects requests delete at once, so that they cannot flood
- * the Raft log and delay other writes. The gateway's request limit bounds the waiters.
+ * the Raft log and delay other writes.
  */
 export function bulkDeleteLimiter(): FairSemaphore {
   return new FairSemaphore({ permits: 8 * BATCH_KEYS });
@@ -65,8 +65,8 @@ export const deleteObjects: Operation = {
     const document = await readDocument(request, DOCUMENT_BYTES_MAX, 'required');
     const { entries, isQuiet } = parseDelete(document);
     const deletesKeys = entries.some(({ versionId }) => versionId === null);
-    // Reject the governance bypass header on a bucket without Object Lock, except in a quiet delete
-    // by version id: Ceph's tools send that to empty any bucket.
+    // Reject `x-amz-bypass-governance-retention` on a bucket without Object Lock, unless the
+    // request is quiet and every entry has a version id. Ceph's tools empty any bucket that way.
     if (deletesKeys || !isQuiet) refuseIdleBypass(request.headers, bucket);
     if (deletesKeys) await refuseMarkersOverQuota(bucket, context);
 
@@ -75,7 +75,8 @@ export const deleteObjects: Operation = {
     const results: (XmlFragment | null)[] = [];
     for (const batch of inBatches(entries, BATCH_KEYS)) {
       const run = async () => {
-        // Delete markers use quota. Check per batch, or queued requests would see stale usage.
+        // New delete markers count against the quota. Check it only now that the batch runs,
+        // because usage may have grown while it was queued.
         const deletable = deletesKeys ? await deletableKeys(bucket, context) : 'any';
         const deletion = { bucket, isQuiet, deletable, request };
         return Promise.all(batch.map((each) => deleteEntry(each, deletion, context)));

@@ -11,15 +11,14 @@ import { UPLOAD_SIZE_BYTES_MAX } from '../write/request-content';
 import type { FileSizeRange } from './post-policy';
 
 export interface FormFileLimits {
-  /** Size of the whole request. */
   readonly requestBytes: number;
   readonly range: FileSizeRange;
 }
 
 /**
- * Stores a POST form's file. The data path needs the length up front, but it is known only to be
- * within `FORM_BYTES_MAX` of the request size. So the guaranteed minimum is streamed into one blob,
- * and the rest is buffered and written to a second.
+ * Stores a POST form's file. A blob's length must be known before it is written, but the file's is
+ * not: the request also holds up to `FORM_BYTES_MAX` of other fields. So as many bytes as the file
+ * is sure to have are streamed into one blob, and the rest is buffered and written to a second.
  *
  * @throws S3Error EntityTooLarge as soon as the file is too large, EntityTooSmall,
  *   MalformedPOSTRequest, MaxPostPreDataLengthExceededError.
@@ -32,9 +31,9 @@ export async function writeFormFile(
 ): Promise<WrittenBody> {
   const bodyDigests = await BodyDigests.open(options.digests);
   const file = new FileSource(form, range, bodyDigests);
-  // The request length gives only a lower bound for the file's size. Stream that much as one blob,
-  // and write the rest as a second. Both must be too large to be stored inline in the metadata,
-  // because the object cannot mix inline data and blobs.
+  // The file's size is unknown, but the other form fields have a size limit, so the request length
+  // gives a lower bound. Stream about that much as one blob, and write the rest as a second. Both
+  // must exceed `inlineBytesMax`, because an object cannot mix inline data and blobs.
   const { inlineBytesMax } = context.view.map().settings;
   const certainBytes = requestBytes - FORM_BYTES_MAX - (inlineBytesMax + 1);
   if (certainBytes > range.maxBytes || certainBytes > UPLOAD_SIZE_BYTES_MAX) {
@@ -49,8 +48,8 @@ export async function writeFormFile(
       parts.push((await context.dataPath.write(source, write)).data);
     }
     const rest = await file.readRest();
-    // `certainBytes` leaves a rest above the inline limit, unless the other form fields are too
-    // big.
+    // If the start of the file went into a blob, the rest must not be small enough to be stored
+    // inline. It can be that small only if the other form fields exceeded their size limit.
     if (parts.length > 0 && rest.length <= inlineBytesMax) {
       throw new S3Error('MaxPostPreDataLengthExceededError');
     }
@@ -105,8 +104,8 @@ class FileSource {
     let missingBytes = sizeBytes;
     while (missingBytes > 0) {
       const piece = await this.#next();
-      // `sizeBytes` is at most the request size minus the limit on other form fields. If the file
-      // ends sooner, those fields must have exceeded their limit.
+      // The caller asks only for bytes that the file must have, given the request's size and the
+      // size limit of the other form fields. So an early end means that they exceeded that limit.
       if (piece === null) throw new S3Error('MaxPostPreDataLengthExceededError');
       const wanted = piece.subarray(0, missingBytes);
       if (wanted.length < piece.length) this.#left = piece.subarray(wanted.length);

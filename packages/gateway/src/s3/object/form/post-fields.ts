@@ -22,12 +22,11 @@ export type FormFields = ReadonlyMap<string, string>;
 const FILENAME_VARIABLE = '${filename}';
 
 /**
- * Reads the fields before the file, and leaves the reader at the file. Fields after the file are
- * ignored (G-12). `${filename}` is replaced.
+ * Reads a POST form's fields up to the file, and leaves the reader there. Later fields are ignored
+ * (G-12). Expands `${filename}` in field values to the file's name.
  *
- * @throws S3Error InvalidArgument for a form without a file or with a duplicate field,
- *   MalformedPOSTRequest, MaxPostPreDataLengthExceededError, also when the fields become too long
- *   by the replacement.
+ * @throws S3Error InvalidArgument for a missing file or a duplicate field; MalformedPOSTRequest;
+ *   MaxPostPreDataLengthExceededError if the fields are too long, before or after expansion.
  */
 export async function readFields(form: PostFormReader): Promise<FormFields> {
   const fields = new Map<string, string>();

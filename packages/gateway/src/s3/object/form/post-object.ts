@@ -68,7 +68,7 @@ export const postObject: Operation = {
   isStreamed: true,
 
   async handle(request, context) {
-    // Parse this first: a POST that is not a form must fail for that, not for being signed.
+    // Parse this first, so that "not a form" takes precedence over the Authorization error below.
     const boundary = parseBoundary(request.headers.get('content-type'));
     if (request.principal.kind !== 'anonymous') {
       throw invalidArgument(
@@ -79,7 +79,6 @@ export const postObject: Operation = {
     }
     const requestBytes = request.body.sizeBytes;
     if (requestBytes === null) throw new S3Error('MissingContentLength');
-    // Check the bucket before reading the body: most misdirected requests fail here.
     await requireBucket(request, context);
     const source = new PulledSource(request.body.source);
     try {
@@ -139,7 +138,8 @@ function checkPolicy(
 ): FileSizeRange {
   const bucket = required(request.bucket, 'bucket name');
   const policy = fields.get('policy');
-  // A policy needs a condition for each field, so adding `bucket` forces it to restrict the bucket.
+  // A POST policy must have a condition for every form field. We add `bucket` to the fields, so
+  // that a policy that does not restrict the bucket is rejected.
   const range =
     policy === undefined
       ? { minBytes: 0, maxBytes: Number.MAX_SAFE_INTEGER }

@@ -87,7 +87,7 @@ function invalidPolicy(reason: string): S3Error {
   return new S3Error('InvalidPolicyDocument', {}, { message: `Invalid Policy: ${reason}` });
 }
 
-/** Fields that need no condition, because a policy cannot contain its own signature. */
+/** Form fields that are accepted even if no condition of the POST policy mentions them. */
 const UNCONDITIONED: ReadonlySet<string> = new Set([
   'policy',
   'x-amz-signature',

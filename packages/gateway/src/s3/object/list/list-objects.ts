@@ -46,8 +46,8 @@ export const listObjects: Operation = {
 };
 
 /**
- * Encodes the prefix for a ListObjects response. One of only line breaks and tabs stays as it is,
- * for botocore, which never URL-decodes this field. Clients that do decode get the same text.
+ * Encodes the prefix for a ListObjects response. A prefix made up of line breaks and tabs is left
+ * unencoded, because botocore never URL-decodes this field. Other clients decode it to itself.
  */
 function shownPrefix({ prefix, encode }: ListingParameters): string {
   return /^[\t\n\r]+$/.test(prefix) ? prefix : encode(prefix);

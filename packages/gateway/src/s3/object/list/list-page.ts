@@ -19,8 +19,8 @@ import { requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 
 /**
- * A listing asks each index group (metadata shard) for its expected share of the page, plus this
- * many standard deviations. That is too few keys in only about one query in a thousand.
+ * A listing asks each metadata shard for its expected share of the page's keys, plus a margin of
+ * this many standard deviations. The margin is too small in about one query in a thousand.
  */
 const SHARE_DEVIATIONS = 3;
 
@@ -58,7 +58,8 @@ export async function listPage(
   const { prefix, delimiter, after, limit } = query;
   const common = { bucketId: bucket.bucketId, prefix, delimiter, withRows: true };
   if (asOf !== undefined) return listPageAt({ ...common, ...asOf, after, limit }, signal, context);
-  // Read our index last, so that it includes keys written while the import source was listed.
+  // If the bucket is being imported from another store, list that store before our own index, so
+  // that the page includes keys written here in the meantime.
   const theirs = await sourceOf(bucket, context)?.list(bucket, query, signal);
   const pages = await overIndexGroups(context.view, (groups) =>
     readEnough(groups, { after, limit }, async (group, part) => {
@@ -110,9 +111,9 @@ async function listPageAt(
 }
 
 /**
- * Lists one page of versions and delete markers (V-14). Each index group is queried once, for a
- * full page: versions, unlike keys, may be unevenly spread, and a single query gives a consistent
- * snapshot of each key's versions.
+ * Lists one page of versions and delete markers (V-14). Asks every partition of the object index
+ * for a full page, since one key's versions could fill it. Asks each only once, so that a key's
+ * versions come from one consistent snapshot.
  */
 export async function listVersionPage(
   bucket: BucketRecord,
@@ -121,7 +122,7 @@ export async function listVersionPage(
   context: OperationContext,
 ): Promise<VersionPage> {
   if (query.limit === 0) return { entries: [], commonPrefixes: [], next: null };
-  // Full version metadata can be large, so use `withRows`, which also limits a page's bytes.
+  // `withHeads` returns each version's full metadata, so cap the page's bytes with `withRows`.
   const withRows = query.withHeads === true;
   const args: ListVersionsArgs = { bucketId: bucket.bucketId, withRows, ...query };
   const pages = await inEachGroup(context, async (group) => {
@@ -141,10 +142,10 @@ interface Part {
 }
 
 /**
- * Reads enough from the index groups to fill a page of `limit` items after `after`. Hashing spreads
- * keys evenly, so the first round reads each group's share plus a margin. That may fall short, by
- * chance or because groups return the same common prefixes. A second round then reads from each
- * truncated group as many items as could be missing, which always fills the page.
+ * Reads enough from the index groups to fill a listing page of `limit` items after `after`. Keys
+ * are hashed evenly over the groups, so it first asks each for its share of `limit` plus a margin.
+ * That may fall short, by chance or because groups return the same common prefixes. It then asks
+ * each group that has more for as many items as could be missing, which always fills the page.
  *
  * No group is queried more than twice, or for more than `limit` items.
  */
@@ -225,7 +226,7 @@ function itemsOf<Entry extends { readonly key: string }>(page: GroupPage<Entry>)
   ];
 }
 
-/** Counts the entries and distinct common prefixes in all pages, up to the key `horizon`. */
+/** Counts the entries and distinct common prefixes in `pages` with keys <= `horizon`. */
 function countUpTo(horizon: string, pages: readonly GroupPage<{ readonly key: string }>[]): number {
   const isKnown = (key: string): boolean => compareKeys(key, horizon) <= 0;
   const prefixes = new Set(pages.flatMap((page) => page.commonPrefixes.filter(isKnown)));
@@ -233,7 +234,7 @@ function countUpTo(horizon: string, pages: readonly GroupPage<{ readonly key: st
   return prefixes.size + sumOf(counts);
 }
 
-/** The smallest last key of the truncated pages; null when all pages are complete. */
+/** The key up to which all index groups' pages are complete; null if none is truncated. */
 function horizonOf(pages: readonly GroupPage<unknown>[]): string | null {
   let horizon: string | null = null;
   for (const page of pages) {

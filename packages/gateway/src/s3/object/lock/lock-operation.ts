@@ -71,7 +71,7 @@ export function putLockOperation(
         decision.require((object) =>
           access.require(`s3:${action}`, objectTarget(location, versionId, object), conditions),
         );
-      // Authorize first, so that the next error cannot tell strangers that Object Lock is off.
+      // Authorize first, or `requireLockBucket` would reveal to anyone that Object Lock is off.
       if (objectLockOf(location.bucket) === null) await requirePermission(name);
       requireLockBucket(location.bucket);
       const document = await readDocument(request, DOCUMENT_BYTES_MAX);
@@ -94,8 +94,8 @@ export function putLockOperation(
 }
 
 /**
- * Returns the IAM condition keys for releasing an event hold, which extends an Object Lock
- * retention for as long as it is on. Omits the date keys if the request has no retain-until date.
+ * Returns the IAM condition keys for a request that turns off an Object Lock event hold. Omits the
+ * date keys if the request has no retain-until date.
  */
 function ofRelease(requested: Conditions, retention: VersionChange['retention']): Conditions {
   const mode = retention == null ? {} : { 's3:object-lock-mode': [retention.mode] };

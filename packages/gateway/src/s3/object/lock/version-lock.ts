@@ -108,7 +108,10 @@ function parseDateHeader(date: string, clock: Clock): number {
   return untilMs;
 }
 
-/** Parses the Object Lock event hold headers (O-28). Returns undefined if absent or OFF. */
+/**
+ * Parses the headers of an event hold, which retains a version until a given duration after the
+ * hold is released (O-28, O-29). Returns undefined if absent or OFF.
+ */
 function parseEventHoldHeaders(headers: Headers, clock: Clock): EventHold | undefined {
   const status = headers.get(EVENT_HOLD);
   const [period, another] = periodsIn((unit) => headers.get(EVENT_HOLD_PERIOD[unit]));
@@ -160,7 +163,7 @@ export function requireDigestForLock(
   { allowLockWithoutDigest }: Pick<OperationContext, 'allowLockWithoutDigest'>,
 ): void {
   if (allowLockWithoutDigest === true) return;
-  // Writes by replication are exempt: their data is checked against the source version's digests.
+  // A replica from another region needs no digest header: it is verified against its original.
   if (contentMd5 !== null || checksum !== null || attributes.replica !== undefined) return;
   if (!hasLock(attributes) && defaultRetentionOf(bucket) === null) return;
   throw invalidRequest(

@@ -15,8 +15,8 @@ export interface ObjectSelection {
 }
 
 /**
- * Reads Range or `partNumber` for a version. `body` is needed only for `partNumber` of a multipart
- * object.
+ * Selects the bytes that the Range header or `partNumber` asks for. `body`, the object's data
+ * layout, is needed only to locate a part of a multipart object.
  *
  * @throws S3Error InvalidRange, InvalidPartNumber (M-12), InvalidRequest for both at once.
  */
@@ -39,7 +39,7 @@ export function selectBytes(
   return selectRange(isFresh ? headers.get('range') : undefined, head, isWanted);
 }
 
-/** Reads a Range header for an object or a part. @throws S3Error InvalidRange */
+/** Applies a Range header, with the checksum only if `isWanted`. @throws S3Error InvalidRange */
 export function selectRange(
   rangeHeader: string | undefined,
   { sizeBytes, checksum }: Pick<VersionHead, 'sizeBytes' | 'checksum'>,
@@ -114,7 +114,7 @@ export interface LocatedPart extends Pick<VersionHead, 'sizeBytes' | 'etag' | 'c
   readonly from: number;
 }
 
-/** Finds a part of a multipart object. Its checksum has the type of the object's checksum. */
+/** Returns a part's offset, size, ETag and checksum; null if the object has no such part. */
 export function findPart(
   partNumber: number,
   head: VersionHead,

@@ -101,8 +101,7 @@ function parseRestoreRequest(
     throw new S3Error('GlacierExpeditedRetrievalNotAvailable');
   const days = childText(root, 'Days');
   if (head.storageClass === INTELLIGENT_TIERING) {
-    // An Intelligent-Tiering restore expires (after `days`) only if the object moves to
-    // DEEP_ARCHIVE.
+    // `days` is a placeholder: the restore is permanent while the object stays in this class.
     if (days === null) return { tier, days: 1 };
     throw invalidArgument(
       'Days cannot be specified for objects in INTELLIGENT_TIERING',

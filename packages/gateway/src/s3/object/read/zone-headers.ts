@@ -7,10 +7,7 @@ const ZONE_HEADER = 'x-azimuth-zone';
 
 type Viewing = Pick<OperationContext, 'view'>;
 
-/**
- * True when the object may be stored in one zone, so that its zone must be looked up. Small objects
- * are stored with the metadata, whatever their class.
- */
+/** True if the object has a one-zone storage class and is too large to be stored inline. */
 export function mayBeInOneZone({ head }: Pick<FoundVersion, 'head'>, { view }: Viewing): boolean {
   return (
     spreadOf(head.storageClass) === 'one-zone' &&
@@ -19,9 +16,8 @@ export function mayBeInOneZone({ head }: Pick<FoundVersion, 'head'>, { view }: V
 }
 
 /**
- * Returns the `x-azimuth-zone` header: the zones that a one-zone object's parts depend on (S-4).
- * Null if the object is inline, or its placement groups span zones or are not yet in this gateway's
- * cluster map.
+ * Returns the `x-azimuth-zone` header, which lists the zone of each blob of a one-zone object
+ * (S-4). Null if none of the object's blobs is known to be confined to one zone.
  */
 export function zoneHeaders(
   version: FoundVersion,

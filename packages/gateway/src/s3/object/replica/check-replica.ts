@@ -31,7 +31,8 @@ const aclSchema = jsonOf(z.strictObject({ grants: z.array(grant).max(GRANTS_MAX)
  * Returns the name of a replica attribute that no ordinary request could have produced, or null.
  * Replicas are untrusted: any tenant can send them, and shared background jobs read them later.
  *
- * @throws S3Error as `checkedTags`
+ * @param horizonMs the time up to which the bucket accepts future-dated replicas
+ * @throws S3Error for invalid tags
  */
 export function invalidAttributeOf(
   sent: ReplicaAttributes,
@@ -40,8 +41,8 @@ export function invalidAttributeOf(
 ): string | null {
   const { storageClass, owner, acl, replica, changed } = sent;
   const metadata = Object.entries(sent.userMetadata);
-  // The "replicated up to" time is checked against now, even if the operator allows future-dated
-  // versions (`horizonMs`). Otherwise it could claim that versions not yet written have arrived.
+  // These times tell how far the bucket's replication is complete. `horizonMs` permits future
+  // dates, but not here: the sender could claim that versions not yet written have arrived.
   const pointMs = Math.max(replica.completeMs ?? 0, replica.revokedMs ?? 0);
   const changedMs = Math.max(changed?.timeMs ?? 0, sent.retention?.eventHold?.changedMs ?? 0);
   checkedTags(Object.entries(sent.tags), OBJECT_TAG_LIMIT);

@@ -34,7 +34,7 @@ const hex = (length: number): z.ZodString => z.string().regex(new RegExp(`^[0-9a
 
 const keySchema = jsonOf(
   z.strictObject({
-    // Nonce, data key, ETag key and authentication tag. Other lengths yield an invalid cipher key.
+    // Base64 of exactly 76 bytes: nonce, data key, ETag key and authentication tag.
     wrappedKey: z.string().regex(/^[A-Za-z0-9+/]{102}==$/),
     sourceBucketId: hex(32),
   }),
@@ -69,7 +69,7 @@ export function receivedEncryption(
 ): VersionEncryption | undefined {
   if (!headers.has(WRAPPED_KEY_HEADER) && !headers.has(CIPHERTEXT_HEADER)) return undefined;
   if (!headers.has(REPLICA_HEADER)) throw invalidRequest('Only a replica arrives as ciphertext.');
-  // Bucket policies read the encryption type from the headers, so reject any type but SSE-C.
+  // This is stored as SSE-C. Headers that claim another encryption could fool a bucket policy.
   refuseEncryptionChoice(headers);
   if (headers.get(`${CUSTOMER}algorithm`) !== 'AES256' || headers.has(`${CUSTOMER}key`)) {
     throw invalidRequest('A ciphertext comes with the algorithm of SSE-C, and without its key.');
@@ -88,10 +88,10 @@ export function parseWholeCiphertext(headers: Headers): Ciphertext | null {
 }
 
 /**
- * The body of the request as the ciphertext of a version, or of the part `partNumber`. The digests
- * of the request are those of the ciphertext.
+ * Wraps a request body that is already encrypted: a replicated version, or its part `partNumber`.
+ * The `expected` digests cover the ciphertext, not the plaintext.
  *
- * @throws S3Error InvalidArgument; InvalidRequest when the body has another size
+ * @throws S3Error InvalidArgument; InvalidRequest if the body's size contradicts the headers
  */
 export function ciphertextOfRequest(
   { body, headers }: S3Request,
@@ -123,8 +123,8 @@ export function ciphertextOfRequest(
 }
 
 /**
- * Parses the header that lists the separately encrypted pieces (`streams`) of a replicated SSE-C
- * body. A multipart part is one piece, with its part number. An object's pieces count from 0.
+ * Parses the header that lists the separately encrypted pieces of a replicated SSE-C body. With a
+ * `partNumber`, there must be one piece, of that number. Otherwise they are numbered 0, 1, 2…
  */
 function parseCiphertext(headers: Headers, partNumber: number | null): Ciphertext {
   const { etag, checksum, streams } = parseHeader(headers, CIPHERTEXT_HEADER, factsSchema);

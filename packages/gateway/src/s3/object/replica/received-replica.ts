@@ -86,7 +86,7 @@ export async function receivedReplica(
   return isOwnedByBucket ? { ...attributes, owner: bucket.owner, acl: null } : attributes;
 }
 
-/** Applies the usual Object Lock bucket and permission checks to a replica (O-20, O-25). */
+/** Requires that the bucket has Object Lock, and that the sender may set `lock` (O-20, O-25). */
 async function requireLocking(
   lock: VersionLock,
   location: ObjectLocation,

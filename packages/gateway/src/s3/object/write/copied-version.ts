@@ -135,7 +135,7 @@ async function findSpaced(
   if (spacedKey === null) return null;
   const { access, bucketRecord, decision, key } = request;
   const target = locateObject(required(bucketRecord, 'bucket'), required(key, 'key'), context);
-  // Decoding `+` as a space gives a different source key, which a policy may deny: authorize again.
+  // A policy may restrict the copy source, so authorize the write again for the new source key.
   const conditions = { 's3:x-amz-copy-source': copySourceNames(bucket.name, spacedKey) };
   await decision.require((object) =>
     access.require('s3:PutObject', objectTarget(target, null, object), conditions),

@@ -76,7 +76,7 @@ const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:x-amz-content-sha256', ({ request }) => request.facts.signature?.contentSha256],
 ];
 
-/** Condition key → the request header with its value. No other header can be read in this way. */
+/** Maps each policy condition key to the request header that supplies its value. */
 const HEADER_KEYS: Readonly<Record<string, string>> = {
   's3:x-amz-acl': 'x-amz-acl',
   's3:x-amz-grant-full-control': 'x-amz-grant-full-control',
@@ -104,7 +104,7 @@ const LIST_ACTIONS: ReadonlySet<string> = new Set([
   's3:ListBucketMultipartUploads',
 ]);
 
-/** Condition keys about the request (P-11). A listing without a prefix has the prefix ''. */
+/** How to read each IAM condition key that describes the request (P-11 in docs/s3-rules.md). */
 const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:prefix', ({ request }) => prefixOf(request)],
   ['s3:delimiter', ({ request }) => listed(request, 'delimiter')],
@@ -112,7 +112,8 @@ const REQUEST_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:if-none-match', ({ request }) => ifNoneMatchOf(request)],
   [IMPLIED_KEY, ({ request }) => String(request.target.isNew === true)],
   ['iam:PermissionsBoundary', currentBoundary],
-  // Multipart requests before the completion override the following condition key with `false`.
+  // Starting a multipart upload or uploading a part creates no object yet. Those operations also
+  // need `s3:PutObject`, so they override the next key with `false`.
   [
     's3:ObjectCreationOperation',
     ({ request }) => (request.action === 's3:PutObject' ? 'true' : null),
@@ -146,7 +147,7 @@ const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
 const BOUNDED_ACTION =
   /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
 
-/** True for a lower-case condition key that is derived from the request, whatever its operation. */
+/** True for a lower-case condition key that is evaluated for all S3 operations, not just some. */
 export function isRequestKey(key: string): boolean {
   return (
     READERS.has(key) ||
@@ -201,7 +202,7 @@ function valuesOfTag(
   return values.length === 0 ? undefined : values;
 }
 
-/** Returns the identity provider's claim for a condition key, but never for `aws:*` or `s3:*`. */
+/** Returns the caller's OpenID token claim named `key`. No claim can pose as `aws:*` or `s3:*`. */
 function claimed({ request }: ConditionSources, key: string): readonly string[] | undefined {
   const claims = request.principal.session?.claims;
   if (claims === undefined || key.startsWith('aws:') || key.startsWith('s3:')) return undefined;
@@ -275,7 +276,7 @@ function hasBody({ facts }: AccessRequest): boolean {
   return length !== undefined ? length !== '0' : facts.headers.has('transfer-encoding');
 }
 
-/** Condition values for Object Lock settings that a request gives outside its headers (O-20). */
+/** Returns the values of the `s3:object-lock-*` policy condition keys for `lock` (O-20). */
 export function lockConditions(lock: VersionLock, nowMs: number): Conditions {
   const conditions: Record<string, readonly string[]> = {};
   if (lock.legalHold !== undefined)
@@ -296,7 +297,10 @@ function daysUntil(untilMs: number, nowMs: number): string {
   return String(Math.ceil((untilMs - nowMs) / DAY_MS));
 }
 
-/** Requested retention days after an Object Lock event hold ends; undefined if none is valid. */
+/**
+ * How many days the request wants a version to stay locked after its event hold (a lock that lasts
+ * until a client releases it) ends. Undefined if absent or invalid.
+ */
 function holdDays({ facts }: AccessRequest): number | undefined {
   const [period] = periodsIn((unit) => facts.headers.get(EVENT_HOLD_PERIOD[unit]));
   const days = period === undefined ? NaN : periodMsOf(period) / DAY_MS;
@@ -304,8 +308,9 @@ function holdDays({ facts }: AccessRequest): number | undefined {
 }
 
 /**
- * The retain-until date that policy conditions see. An event hold locks a version until released,
- * and then for a period. Count that period from now, or it would evade a policy's limit (O-33).
+ * The retain-until date that policy conditions see. A request may ask for an event hold, which
+ * locks a version until it is released and for N days after. The date is then at least N days from
+ * now, or a large N would evade a policy's limit on retention (O-33).
  */
 function retainUntil(request: AccessRequest): string | undefined {
   const { headers, nowMs } = request.facts;

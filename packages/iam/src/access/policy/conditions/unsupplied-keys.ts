@@ -4,7 +4,7 @@ import type { PolicyDocument, Statement } from '../policy-document';
 import { conditionsHold } from './condition';
 import { isRequestKey } from './condition-keys';
 
-/** Condition keys that individual operations supply. A trailing `/` or `:` marks a prefix. */
+/** Condition keys that only some operations have. A trailing `/` or `:` marks a prefix. */
 const OPERATION_KEYS = [
   ...['aws:RequestTag/', 'aws:TagKeys', 'aws:SourceArn', 'aws:SourceAccount'],
   ...['s3:RequestObjectTag/', 's3:RequestObjectTagKeys'],
@@ -19,7 +19,7 @@ const OPERATION_KEYS = [
  */
 const ABSENT_KEY =
   /^(?:(?:ec2|lambda):.*|aws:(?:calledvia(?:first|last)?|sourcevpce?|vpcsourceip|(?:principal|resource|source)org(?:id|paths)|multifactorauthage)|s3:(?:dataaccesspoint(?:account|arn)|accesspointnetworkorigin|accessgrantsinstancearn))$/;
-/** The claims of an identity provider that a session keeps. */
+/** Matches the condition keys for the OIDC token claims that an STS session keeps. */
 const SESSION_CLAIM = /:(?:sub|aud)$/;
 const NOT_A_PROVIDER = /^(?:aws|s3|iam|sts|kms|https?|jwt|ldap|oidc|saml):/;
 const S3_ACTION = /^(?:s3:|[^:]*[*?])/;
@@ -53,7 +53,8 @@ function neededKeys({ effect, conditions, resource }: Statement): string[] {
   const tested = conditions.filter(
     (each) => conditionsHold([each], () => undefined, !isAllow) === isAllow,
   );
-  // A pattern with an unresolved variable matches nothing.
+  // A pattern with an unresolved `${variable}` matches nothing. Collect the patterns for which that
+  // would widen access, by disabling a Deny or by satisfying a negated condition of an Allow.
   const patterns = [
     ...(isAllow || resource?.isNegated !== false ? [] : resource.patterns),
     ...conditions.flatMap(({ operator, values }) => (operator.isNegated === isAllow ? values : [])),
@@ -78,7 +79,8 @@ function isSupplied(key: string, statement: Statement): boolean {
       : [],
   );
   if (urls.length > 0) return urls.some((url) => key.startsWith(`${url}:`));
-  // Only trust policies (recognized by having no resource) can test every claim of an OIDC token.
+  // A role's trust policy (it has no Resource) with Principal `*` applies to OIDC tokens from any
+  // provider, and sees all their claims. Other policies see only the claims that a session keeps.
   const seesToken =
     statement.resource === null && principals.some(({ kind }) => kind === 'everybody');
   return !NOT_A_PROVIDER.test(key) && (seesToken || SESSION_CLAIM.test(key));

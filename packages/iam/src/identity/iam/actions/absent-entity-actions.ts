@@ -24,7 +24,7 @@ export const ABSENT_ENTITY_ACTIONS: IamActions = {
   DeleteLoginProfile: { resource: ownResource, run: refuseLoginProfile },
 };
 
-/** An action that returns an empty list. `findOwner` throws if the list's owner does not exist. */
+/** An action that returns an empty list. `findOwner` throws if the named user or role is absent. */
 function emptyList(
   name: string,
   resource: IamAction['resource'],

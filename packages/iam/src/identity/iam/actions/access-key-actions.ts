@@ -62,7 +62,7 @@ export const ACCESS_KEY_ACTIONS: IamActions = {
       const isActive =
         call.parameters.optionalChoice('Status', ['Active', 'Inactive']) === 'Active';
       const key = modifiableKey(call, accessKeyId);
-      // A web identity may not reactivate its key: an administrator may have disabled it.
+      // OpenID Connect users may not reactivate their keys: an admin may have disabled them.
       if (isActive && !key.isActive && webIdentityOf(call) !== null)
         throw new QueryError('AccessDenied', 'Delete this key, and create a new one.');
       return done(call.account.put({ ...key, isActive }));
@@ -99,7 +99,7 @@ function keyResource(call: IamCall): string {
   return webIdentityOf(call) === null ? ownResource(call) : call.caller.arn;
 }
 
-/** A role's access keys if the call names `role:NAME`, or null. @throws QueryError NoSuchEntity */
+/** The role's keys if `UserName` is `role:NAME`, else null. @throws QueryError NoSuchEntity */
 function keysOfNamedRole(call: IamCall): readonly AccessKeyRecord[] | null {
   const role = namedRole(call);
   return role === null ? null : call.account.keysOfRole(call.account.require('role', role).roleId);
@@ -114,7 +114,7 @@ function keyIdOf({ parameters }: IamCall): string {
   return parameters.requiredText('AccessKeyId', ACCESS_KEY_ID);
 }
 
-/** Finds a modifiable access key of the named user or role, or of the caller. @throws QueryError */
+/** Finds an access key that the call may change. @throws QueryError if missing or read-only */
 function modifiableKey(call: IamCall, accessKeyId: string): AccessKeyRecord {
   const keys =
     keysOfNamedRole(call) ?? call.account.keysOf(webIdentityOf(call) ?? userNameOrOwn(call));
