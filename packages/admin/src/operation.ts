@@ -31,7 +31,7 @@ export interface Operation<Input = unknown, Result = unknown, Step = unknown> {
   readonly input: z.ZodType<unknown, Input>;
   /** True if the operation changes nothing and returns no key material. */
   readonly isReadOnly: boolean;
-  /** True if the operation must first wait for the cluster map, which takes a Raft quorum. */
+  /** True to first wait for the cluster map, which takes a Raft quorum. `view.map()` needs that. */
   readonly needsQuorum: boolean;
   /**
    * True if the operation must be run on a server, with the cluster secret, and not through the

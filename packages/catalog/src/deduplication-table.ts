@@ -92,7 +92,7 @@ export class DeduplicationTable {
     if (isFull) this.#close(nowMs + COMMAND_RETRY_WINDOW_MS + CLOCK_SKEW_MAX_MS);
   }
 
-  /** Deletes the oldest stored batch of responses if it has expired. Call it for each log entry. */
+  /** Deletes the oldest response page if expired. Call it per log entry: each adds at most one. */
   evict(nowMs: number): void {
     const oldest = this.#closed[0];
     if (oldest === undefined || oldest.expiresMs >= nowMs) return;
@@ -186,7 +186,7 @@ function responseIn(content: Buffer, id: Buffer): Buffer | null {
   return null;
 }
 
-/** Returns a hash of each command id in a stored batch of command results. */
+/** Hashes a response page's command ids like `hashOf`, but without strings, to speed up startup. */
 function hashesIn(content: Buffer): number[] {
   const hashes: number[] = [];
   for (

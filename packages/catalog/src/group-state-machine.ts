@@ -80,7 +80,7 @@ export interface CommandSet {
   load(index: number, nowMs: number): Promise<void>;
   /** Called once the changes of all log entries up to `index` are written to the store. */
   afterApply?(index: number): void;
-  /** True to answer a committed command before its changes are stored and `afterApply` runs. */
+  /** True to respond before changes are stored. Safe only if no proposer relies on `afterApply`. */
   readonly respondsEarly?: boolean;
   readonly children?: readonly ChildGroup[];
 }
@@ -149,8 +149,7 @@ export class GroupStateMachine<T extends CommandSet> implements StateMachine {
   }
 
   /**
-   * Opens the state machine. A corrupt store is emptied, to be restored from a snapshot and the
-   * log.
+   * Opens the state machine. A corrupt store is emptied, for Raft to restore it.
    *
    * @param scanPeriodMs how often to open a store snapshot for an integrity scan. If set, the
    *   caller must drive the scans with `stateScan.read`, or the snapshot stays open.

@@ -30,7 +30,10 @@ export interface ClockReading {
 export interface LogTime {
   /** The wall time with which records are stamped. It may go back when a clock is corrected. */
   readonly nowMs: number;
-  /** Wall time for expiry. It follows a forward jump only once the new time has proved stable. */
+  /**
+   * The time that has certainly been reached: it follows a forward clock jump only once the jump is
+   * accepted as correct. Anything that expires or destroys data must use this time.
+   */
   readonly trustedMs: number;
   /**
    * The time for version ids. It ignores forward clock jumps: since it must never decrease,
@@ -74,9 +77,8 @@ export function latestMsOf(reading: ClockReading): number {
 export function advanceLogTime(last: LogTime, entryMs: number, reading?: ClockReading): LogTime {
   if (reading === undefined) {
     const nowMs = Math.max(last.nowMs, entryMs);
-    // Once entries carry a `reading` (epoch > 0), only offline disaster recovery writes one
-    // without. Its time is unverified, so advance only `nowMs`, and not the times by which data
-    // expires.
+    // Once entries carry a `reading` (epoch > 0), only offline recovery writes one without. Its
+    // time is unverified, so advance only `nowMs`, and not the times by which data expires.
     return last.epoch === 0 ? plainLogTime(nowMs) : { ...last, nowMs };
   }
   // A new leader's clock may lag, but the monotonic cluster time (`steadyMs`) must not go back. The

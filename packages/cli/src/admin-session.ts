@@ -52,7 +52,7 @@ export class AdminSession {
     return this.#apiAt(required(this.#locations[0], 'location'));
   }
 
-  /** The root keys in this machine's settings, by fingerprint. Empty for a remote cluster. */
+  /** The unverified root keys in the local settings, by fingerprint. Empty for a remote cluster. */
   rootKeys(): ReadonlyMap<string, Buffer> {
     const location = required(this.#locations[0], 'location');
     return rootKeysOf(location.remote ? null : settingsAt(location, this.context).rootKey);
@@ -129,7 +129,6 @@ export class AdminSession {
     await Promise.allSettled(connections.map(async (each) => (await each).close()));
   }
 
-  /** Runs `work`, and then closes the connections. */
   async use<Result>(work: (admin: this) => Promise<Result>): Promise<Result> {
     try {
       return await work(this);

@@ -65,7 +65,6 @@ function commandIndex(args: readonly string[]): number {
   return at;
 }
 
-/** Rewrites an old `--name` or `--name=value` to the option's current name. */
 function renameOption(word: string, { options }: Alias): string {
   return word.replace(/^--[^=]+/, (name) => lookUp(options, name) ?? name);
 }

@@ -37,7 +37,7 @@ export async function readAwsSettings(
   };
 }
 
-/** Parses the AWS config and credentials files; undefined if neither exists. */
+/** Parses the AWS profile files. If none exist, skips the SDK, whose I/O tests cannot simulate. */
 async function readProfiles({ env, files }: CliContext) {
   const pathOf = (variable: string, usual: string): string =>
     (lookUp(env, variable) || usual).replace(/^~(?=\/)/, () => env['HOME'] || homedir());

@@ -123,7 +123,7 @@ function valueOfText(text: string, field: z.core.$ZodType, files: FileSystem): u
   for (const value of [json, list]) {
     if (value !== undefined && parseSetting(field, value, files).success) return value;
   }
-  // The value is invalid. Return a number parsed, so that validation blames its range, not type.
+  // Invalid in every form. Return a number as such, so the error blames its range, not its type.
   return typeof json === 'number' ? json : text;
 }
 

@@ -14,7 +14,6 @@ export const ALL_ADDRESSES = '::';
  */
 export interface Network {
   createServer(options?: Pick<ServerOpts, 'pauseOnConnect' | 'allowHalfOpen'>): Server;
-  /** Creates an HTTP server, to be passed to `listen`. */
   createHttpServer(options: ServerOptions): HttpServer;
   readonly listen: Listen;
   /** Opens a TCP connection. With a `reader`, the socket emits no `data` events. */

@@ -1,5 +1,6 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 
+/** A parsed element. Its untrusted names are never property keys, against prototype pollution. */
 export interface XmlElement {
   /** Name without its namespace prefix. */
   readonly name: string;

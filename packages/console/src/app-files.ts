@@ -5,7 +5,7 @@ import { gunzipSync } from 'node:zlib';
 import type { FileSystem } from '@azimuth/common';
 import { getOrAdd, secureBytes } from '@azimuth/common';
 
-/** Where `scripts/bundle.ts` writes the web app. */
+/** Where `scripts/bundle.ts` writes the web app. The path works from `src/` and any `dist/`. */
 const DIRECTORY = join(__dirname, '..', '..', 'console', 'dist', 'app');
 const TYPES = new Map([
   ['/app.js', 'text/javascript'],

@@ -10,7 +10,8 @@ const COUNTERS = 65_536;
 
 /**
  * Rate-limits failed sign-ins per IP address, and more tightly per address and access key. A limit
- * per key alone would let anyone lock out its owner. Counters are hashed into a fixed-size array.
+ * per key alone would let anyone lock out its owner. A keyed hash picks the counters from a
+ * fixed-size array, so a flood allocates no memory.
  */
 export class SignInLimit {
   readonly #clock: Clock;

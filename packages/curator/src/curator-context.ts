@@ -62,7 +62,7 @@ export interface CuratorContext {
    * schedules, because this machine's clock may be wrong.
    */
   leaderNowMs(): number;
-  /** A lower bound on the true time. Deletions use it, so a fast clock destroys nothing early. */
+  /** A lower bound on the true time. All decisions to destroy data use it, so none comes early. */
   trustedNowMs(): number;
   /** Cluster uptime, unaffected by wall clock steps. Backup retention is measured in it. */
   elapsedMs(): number;

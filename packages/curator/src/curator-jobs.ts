@@ -51,7 +51,6 @@ import { RetrySchedule } from './schedules/retry-schedule';
 const RETRY_DELAY_MS = 5_000;
 const FINDING_AGAIN_MS = 10 * 60_000;
 const PERIODIC_CHECKS_MS = 30_000;
-/** Maximum concurrent bucket scans per job. */
 const SCAN_CONCURRENCY = 4;
 const SCAN_TRANQUILITY = 5;
 const BACKFILL_BUDGET = { slots: BACKFILL_CONCURRENCY, tranquility: 0 };

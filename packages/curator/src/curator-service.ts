@@ -32,8 +32,8 @@ type CuratorParts = Pick<CuratorContext, Clients> &
 type ProcessContext = Omit<CuratorContext, 'signal' | 'share' | keyof OwnershipTerm['clocks']>;
 
 /**
- * Buffers budgeted per rebuild or blob copy: one per shard, to read 12 shards and write 12. With k
- * + m above 12, the operation may run out of buffer memory and is then retried.
+ * Buffers budgeted per rebuild or blob copy: one per shard, to read 12 shards and write 12. With a
+ * wider profile, the operation may run out of buffer memory and is then retried.
  */
 const WINDOWS_PER_REBUILD = 24;
 const REBUILDS_WAITING_MAX = 1_024;

@@ -18,7 +18,7 @@ export class CombinationCache {
   readonly #matrices = new Map<string, Matrix>();
   readonly #combinations = new Map<string, Combination>();
 
-  /** Returns GF(256) tables to compute shards `targets` from `sources` (ascending indexes). */
+  /** GF(256) tables to compute `targets` from exactly k `sources`. Both lists strictly ascend. */
   get(
     profile: ErasureProfile,
     sources: readonly number[],

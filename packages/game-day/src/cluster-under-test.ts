@@ -110,7 +110,7 @@ export class ClusterUnderTest implements TestedCluster {
     await this.#setFaults(NO_FAULTS, names);
   }
 
-  /** The nodes into which disk errors were injected since the last `healFaults`. */
+  /** Nodes given disk errors since the last `healFaults`. Such disks stay fenced after it. */
   nodesWithFailingDisks(): readonly string[] {
     return this.#failing;
   }

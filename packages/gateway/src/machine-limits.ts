@@ -2,7 +2,7 @@
 import { descriptorBudget } from '@azimuth/common';
 
 const MIB = 1024 * 1024;
-/** Cap on the default size of the memory that buffers uploads and downloads. */
+/** Cap on the default of `bodyMemoryBytes`: enough for 500 slow 4+2 uploads by one account. */
 const BODY_MEMORY_BYTES_MAX = 720 * MIB;
 const BODY_MEMORY_BYTES_MIN = 64 * MIB;
 const CONNECTIONS_MAX = 4_096;

@@ -10,7 +10,6 @@ import { SyncedLogs } from './synced-logs';
 const UNUSED_KEY = Buffer.from([1]);
 const RECORDS_PER_CHECK = 1_000;
 
-/** The members of a `Host` that a database needs. */
 export interface KvContext {
   readonly kv: KvEngine;
   readonly files: FileSystem;

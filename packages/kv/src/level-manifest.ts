@@ -18,7 +18,7 @@ const TAG = { logNumber: 2, deletedTable: 6, newTable: 7 };
 
 /**
  * Parses LevelDB's append-only `MANIFEST` to find the live tables. Pure. A directory listing would
- * also include a compaction's unfinished tables, which must stay out of a snapshot.
+ * add a compaction's unfinished tables, which LevelDB would overwrite after restoring a snapshot.
  *
  * @see https://github.com/google/leveldb/blob/1.20/doc/log_format.md
  * @see https://github.com/google/leveldb/blob/1.20/db/version_edit.cc
@@ -32,8 +32,7 @@ export class LevelManifest {
   readonly tables = new Map<number, number>();
 
   /**
-   * Parses `bytes`, the file's content from offset `this.sizeBytes`, up to the last whole record.
-   *
+   * Parses the whole records in `bytes`, the file's content from offset `this.sizeBytes` on.
    * @throws StoreError STATE_CORRUPT
    */
   append(bytes: Buffer): void {

@@ -4,7 +4,7 @@ const TABLES_SHARE = 1 / 4;
 const RECORD_OVERHEAD_BYTES = 32;
 /** Sets LevelDB's own flush threshold above ours, so that `WriteBuffer` decides when to flush. */
 const BACKSTOP_FACTOR = 1.25;
-/** The write buffer grows by this fraction of its minimum size at a time. */
+/** Growth step of the buffer as a share of `minBytes`, so disk space is reserved gradually. */
 const STEP_SHARE = 1 / 16;
 
 /** A put, or a delete if `value` is absent. */

@@ -43,7 +43,7 @@ const RECOVERY_SPACE_FACTOR = 1.5;
 const NAME_SUFFIX = '.group';
 const LINK_TEST = 'link-test';
 const GROUP_FOLDERS = ['state', 'values', 'snapshots'] as const;
-/** File that stores how many index groups the cluster has, for use in disaster recovery. */
+/** File with the cluster's index group count, so disaster recovery notices a missing group. */
 export const GROUP_COUNT_FILE_NAME = 'index-groups';
 
 export interface NodeStorageOptions extends Pick<

@@ -62,7 +62,7 @@ export interface GroupEnd {
   readonly index: number;
   /** The time of the last command; null when the log has none. */
   readonly timeMs: number | null;
-  /** Time of the last `root` entry received by any node with this replica's log, or null. */
+  /** Time of the last `root` command on any node whose replica ends at this same entry. */
   readonly heardMs?: number | null;
   readonly recoveryEpoch: number;
   /** True when the node knows that it has lost entries, or that it differs from its peers. */

@@ -79,7 +79,7 @@ export class SteadyClock {
     return { offsetMs, isDowntime, acceptedInMs: this.#acceptedInMs(reading) };
   }
 
-  /** True if the wall clock has jumped, and been stable for long enough since to call `accept`. */
+  /** True once a wall clock shift has lasted `holdMs`. Small ones count, or they would add up. */
   isAcceptanceDue(): boolean {
     const reading = this.read();
     const isOff = Math.abs(reading.wallMs - reading.steadyMs) > DRIFT_MS_MAX;

@@ -11,7 +11,6 @@ const VIEW_WAIT_MS_MAX = 2_000;
 const VIEW_WAIT_STEP_MS = 250;
 /** Bucket configurations that require versioning to be enabled. */
 const NEED_VERSIONS = ['object-lock', 'replication'];
-/** Limit on compare-and-swap attempts for one configuration update. */
 const ATTEMPTS_MAX = 20;
 
 /**

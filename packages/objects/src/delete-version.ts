@@ -102,7 +102,10 @@ async function commitDeletion(
   );
 }
 
-/** True if a delete is conditional on modification time or size, so it must read the version. */
+/**
+ * True if a delete is conditional on modification time or size, so it must read the version. The
+ * commit then compares that version's ETag, to detect a concurrent write.
+ */
 function needsVersion({ lastModifiedMs, sizeBytes }: DeleteConditions): boolean {
   return lastModifiedMs !== null || sizeBytes !== null;
 }

@@ -23,7 +23,6 @@ export interface VersionQuery {
   readonly describes?: boolean;
 }
 
-/** The caller fields needed to recheck authorization against the version that is found. */
 type Decided = Pick<Caller, 'access' | 'decision' | 'signal'>;
 
 /** Most attempts of a write whose object keeps changing between authorization and commit. */

@@ -7,7 +7,6 @@ interface BucketKey {
   readonly key: string;
 }
 
-/** A version in the import source that has not been copied yet. */
 export interface SourceVersion {
   readonly head: VersionHead;
   readonly body: null;
@@ -18,7 +17,6 @@ export interface SourceVersion {
 export interface ImportSource {
   /**
    * Returns the import source's version of a key if it supersedes ours (`here`), or else null.
-   *
    * @param versionId null for the current version
    */
   find(
@@ -39,7 +37,6 @@ export interface ImportSource {
   fetch(at: BucketKey): Promise<void>;
   /**
    * Imports a key now, if the old store's version with id `null` is newer than ours (`here`).
-   *
    * @param waitMs how long to wait for the copy before throwing S3Error SlowDown
    */
   fetchNullVersion(

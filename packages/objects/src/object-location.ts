@@ -5,7 +5,7 @@ import type { BucketRecord, PointInTime, VersionHead } from '@azimuth/records';
 
 import type { ObjectContext } from './object-context';
 
-/** An object's bucket and key, and the hash partition and Raft group that hold its metadata. */
+/** An object's bucket and key, and the index slot and Raft group that hold its metadata. */
 export interface ObjectLocation {
   readonly bucket: BucketRecord;
   readonly key: string;

@@ -8,12 +8,12 @@ import type { Caller, ObjectContext } from './object-context';
 
 /** Longest delay in rejecting a write for a stale cluster view, so its retry finds a fresh one. */
 const REFUSAL_WAIT_MS = 1_000;
-/** How often a write that waits to be rejected checks if the cached cluster state is fresh. */
+/** Poll interval for the cluster view's age, as a refresh without changes emits no event. */
 const REFUSAL_POLL_MS = 100;
 
 /**
  * Checks that this gateway may accept an object or upload write; call it before reading the body.
- * Its cached cluster state must be fresh, and a standby region accepts only replication writes. Do
+ * Its cached cluster state must be fresh, and a passive region accepts only replication writes. Do
  * not call it for bucket configuration, which is not replicated and so must be set in each region.
  *
  * @throws S3Error ServiceUnavailable; StoreError REGION_PASSIVE

@@ -14,7 +14,7 @@ export function kindOfProfile(profile: Profile): GroupKind {
   return profile.k === 1 ? 'replica' : 'erasure';
 }
 
-/** Returns the configured k+m for a kind of placement group. */
+/** Returns the configured k+m for a kind of placement group. Even `erasure` may have k = 1. */
 export function profileOfKind({ settings }: ClusterMap, kind: GroupKind): Profile {
   return kind === 'erasure' ? settings.erasureProfile : settings.replicaProfile;
 }
@@ -166,7 +166,10 @@ function draw({ groups, ends }: Candidates, random: Random): PlacementGroup | nu
   return groups[lowerBound(ends, random.next() * (ends.at(-1) ?? 0))] ?? null;
 }
 
-/** Penalty for a draining disk. A write picks the placement group with the least total penalty. */
+/**
+ * Penalties: a write picks the placement group with the lowest total. An unusable disk costs more
+ * than reduced redundancy, because it causes repair. A draining disk only adds data to move.
+ */
 const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
@@ -216,7 +219,7 @@ function rankOfLocation(group: PlacementGroup, choice: GroupCriteria, slotsOut: 
 
 /**
  * True if some placement group of `kind` (erasure-coded or replicated) has full redundancy and only
- * writable disks. Groups confined to one zone count only if `spread` is `one-zone`.
+ * writable disks. If `spread` is `one-zone`, one-zone groups of either kind count too.
  */
 export function hasWritableGroup(
   map: ClusterMap,

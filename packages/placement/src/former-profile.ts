@@ -7,7 +7,7 @@ import type { ClusterMap, DiskEntry, DiskId, PlacementGroup, Profile, Usage } fr
 import { FILL_MAX } from './move-draft';
 import { disksInService } from './place-slots';
 
-/** Re-encoding blobs with a new k+m avoids disks that are fuller than this fraction. */
+/** Fill limit for disks taking re-encoded blobs. Above `FILL_MAX`, to tolerate uneven disks. */
 const CONVERSION_FILL_MAX = 0.95;
 
 /**

@@ -99,7 +99,7 @@ function relieve(draft: MoveDraft, source: Share, targets: ReadonlyMap<ZoneId, S
   return false;
 }
 
-/** Plans to move a placement group's shards off `source`. Returns the target disk, or null. */
+/** Plans a move to the first suitable of `targets`: the disks of one zone, emptiest first. */
 function moveToOneOf(
   draft: MoveDraft,
   source: Share,

@@ -238,7 +238,7 @@ function openNormal(
     if (!isWanted) {
       const underused = underusedDisks(domains, slotsOfDisk, perDomainMax);
       if (!slots.some((diskId) => underused.has(diskId))) return opened;
-      // Create no placement group just for underused disks while rebalancing can still fill them.
+      // Add no group just for underused disks while shards must move: those may end up on them.
       waitsForMoves ??= hasSlotToMove(map, normal);
       if (waitsForMoves) return opened;
     }

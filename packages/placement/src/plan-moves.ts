@@ -73,7 +73,7 @@ export function planMoves(
   return { moves, isAtRest: moves.length === 0 };
 }
 
-/** True for a disk whose outage pauses rebalancing: it is unwritable, and not merely full. */
+/** True for an unwritable disk, which pauses rebalancing. Full disks need it, so are exempt. */
 function isOut(map: ClusterMap, diskId: DiskId): boolean {
   const isFull = map.disks.get(diskId)?.state === 'full' && isDiskReadable(map, diskId);
   return !isFull && !isDiskWritable(map, diskId);
@@ -156,8 +156,7 @@ function planLeaving(
       const leave = leaveOf(diskId);
       if (leave !== null) return [{ group, slot, ...leave }];
       if (group.backfill === null) return [];
-      // The backfill lost its target disk. Pick another: the group takes no writes until it is
-      // done.
+      // The backfill lost its target. Pick another, as the group takes no writes until it ends.
       return [{ group, slot, urgency: 2 as const, reason: 'the target disk of its move is lost' }];
     });
   });
@@ -254,7 +253,7 @@ export function graceLeftMs(
   return downMs === null ? null : Math.max(0, nodeGraceMs - downMs);
 }
 
-/** Returns the ids of the nodes and disks that have been down for longer than `nodeGraceMs`. */
+/** Nodes and disks down for over `nodeGraceMs`. Time affects a plan only through this list. */
 export function pastGrace(map: ClusterMap, { nowMs, nodeGraceMs }: Grace): readonly string[] {
   const nodes = [...map.nodes.values()].filter(
     (node) => (downForMs(map, node, nowMs) ?? 0) > nodeGraceMs,

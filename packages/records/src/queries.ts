@@ -166,7 +166,7 @@ export interface RootQueries {
     { readonly bucketIds: readonly string[] },
     readonly (number | null)[]
   >;
-  /** Lists IAM accounts, users, groups, roles and policies. Release 1.0 ignores `kind`. */
+  /** Lists IAM records, except access keys and token keys, which are secret. 1.0 ignores `kind`. */
   readonly ListIdentities: Of<{ readonly kind?: IdentityEntry['kind'] }, readonly IdentityEntry[]>;
   readonly GetDocument: Of<{ readonly name: string }, string | null>;
   readonly GetLease: Of<{ readonly name: string }, LeaseRecord | null>;
@@ -365,9 +365,9 @@ export interface IndexQueries {
     readonly VersionAddress[]
   >;
   /**
-   * Returns the next inline object data to move from the metadata store into blobs, oldest first.
-   * At least the newest `keptBytes` stay inline. The responding node keeps the cursor, and resets
-   * it if `isRewound` is set or it restarts. Only `isAtEnd` marks the end, not an empty page.
+   * Returns the next inline object data to move into blobs, oldest first. At least the newest
+   * `keptBytes` stay inline. Each replica has its own order, so the responding node keeps the
+   * cursor. `isRewound` or a restart resets it. Only `isAtEnd` marks the end, not an empty page.
    */
   readonly NextOldBodies: Of<
     { readonly keptBytes: number; readonly isRewound: boolean },

@@ -106,7 +106,6 @@ export interface ClusterMapDelta extends Omit<ClusterMapDocument, 'settings'> {
   readonly removedNodes: readonly string[];
   readonly removedDisks: readonly string[];
   readonly removedGroups: readonly number[];
-  /** Keys of the removed operator intents, such as a drain or maintenance. */
   readonly removedIntents: readonly string[];
   readonly removedBuckets: readonly string[];
   readonly removedIdentities: readonly Pick<IdentityEntry, 'kind' | 'name'>[];

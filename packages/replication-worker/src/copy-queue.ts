@@ -151,7 +151,6 @@ export class CopyQueue {
   }
 }
 
-/** Removes events from the front of `events`, up to the first one that is not in `done`. */
 function settle({ events, done }: OpenEvents): void {
   let count = 0;
   while (count < events.length && done.delete(events[count]?.position ?? 0)) count += 1;

@@ -297,7 +297,7 @@ async function send(context: CopyContext, version: OpenVersion): Promise<string 
     return null;
   }
   // For a version that is itself a replica, only attribute changes are replicated, never the data
-  // . So fail if the destination does not have it already.
+  // . If the destination has deleted the version, it must not be recreated.
   if (head.replica !== undefined) throw new DestinationError('version', 'DstVersionNotFound');
   // nobody can read an archived object before it is restored.
   if (needsRestore(head)) throw new DestinationError('version', 'SrcObjectNotEligible');

@@ -96,7 +96,7 @@ export class ReplicationStream {
    * fails again once the bucket is healthy, we give up on it, so it cannot block the others (S4).
    */
   readonly #refused = new WeakSet<CopyTask>();
-  /** Number of running backoff timers. No copy starts until all of them have fired (S2). */
+  /** Running backoff timers, which block new copies. Not a deadline, as timers can fire early. */
   #pauses = 0;
   /** Why the destination takes no copies; null while it does. */
   #obstacle: string | null = null;

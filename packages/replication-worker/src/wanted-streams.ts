@@ -20,7 +20,7 @@ export interface WantedStream {
 
 const computed = new WeakMap<BucketRecord, readonly WantedStream[]>();
 
-/** Returns the replication tasks that should run for a bucket: one per destination bucket. */
+/** Returns the `ReplicationStream`s that a bucket needs: one per destination in its rules. */
 export function wantedStreams(record: BucketRecord): readonly WantedStream[] {
   if (record.configurations['replication'] === undefined) return [];
   const known = computed.get(record);

@@ -1,7 +1,7 @@
 import { formatAddress, parseAddress, required } from '@azimuth/common';
 import type { HostPort } from '@azimuth/common';
 
-/** Maps a node's advertised `host:port` to the `host:port` to dial, as needed behind NAT. */
+/** Maps advertised to dialed `host:port`, as behind NAT. Certificates are checked as usual. */
 export type AddressMap = Readonly<Record<string, string>>;
 
 /** The address to connect to for `address`. Returns `address` when the map has no entry for it. */

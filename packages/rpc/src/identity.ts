@@ -22,7 +22,7 @@ export interface TlsMaterial {
   readonly caPem: Buffer;
   readonly certPem: Buffer;
   readonly keyPem: Buffer;
-  /** Maps a peer's advertised address to the one to dial. */
+  /** Maps advertised to dialed addresses. Kept here, so that no connection can bypass it. */
   readonly addressMap?: AddressMap;
 }
 

@@ -5,9 +5,8 @@ import { hashOfRootKey } from './server-state';
 const POLL_MS = 50;
 
 /**
- * Stores the root encryption key's hash in the data directory, and encrypts the cluster secret
- * there with that key. Waits until the server is ready, so a wrong key never replaces the right
- * one.
+ * Stores the root key's hash in the data directory, and encrypts the cluster secret there with that
+ * key. Waits until the server is ready, so a wrong key never replaces the right one.
  */
 export async function adoptRootKey(context: ServerContext, signal: AbortSignal): Promise<void> {
   const { config, keys, state, nodes, clock, logger } = context;

@@ -3,7 +3,7 @@ import { createBirpc } from 'birpc';
 
 type Functions<Calls> = { [Name in keyof Calls]: (...args: never[]) => unknown };
 
-/** An RPC client over IPC. Calls reject with the peer's StoreError, or UNAVAILABLE once closed. */
+/** An RPC client over a `Pipe`. Calls reject with the peer's StoreError, or UNAVAILABLE. */
 export interface Channel<Calls extends Functions<Calls>> {
   call<Name extends keyof Calls>(
     name: Name,

@@ -127,7 +127,7 @@ export function adminKeyOf(secrets: readonly string[]): Buffer {
   return Buffer.concat(secrets.map((each) => derive(each, 'admin api')));
 }
 
-/** An HMAC of the root credentials, with a key that is derived from the cluster secret. */
+/** An HMAC of the root credentials. Its key stops guessing without the cluster secret. */
 export function credentialsHash({ fileKey, accessKey, secretKey }: ClusterKeys): string {
   return createHmac('sha256', fileKey)
     .update(JSON.stringify([accessKey, secretKey]))
@@ -140,7 +140,7 @@ function storedText(files: FileSystem, data: string): string | null {
     : null;
 }
 
-/** Stores the cluster secret encrypted once per root key, so that any one key can read it. */
+/** Stores the cluster secret encrypted once per root key, so a key rotation can be undone. */
 function writeSecret(files: FileSystem, { data, rootKey }: ServerConfig, secret: string): void {
   const copies = rootKey && splitRootKey(rootKey).map((key) => encryptText(key, FILE, secret));
   writeDurably(

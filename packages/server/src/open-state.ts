@@ -56,7 +56,7 @@ export function openState(
   const state = { ...freshState(config, plan.state, rootKey, random) };
   // Keep the metadata node id, which other bootstrapping servers may have seen already.
   if (plan.state?.name === state.name) state.metadataId = plan.state.metadataId;
-  // A joining server may have the wrong root key, so leave its hash empty until it has joined.
+  // A joining server may have the wrong root key, so leave its hash empty until it is ready.
   if (config.join.length > 0) state.rootKeyHash = '';
   writeState(files, data, state);
   files.rmSync(join(data, LOST_MARK), { force: true });

@@ -35,7 +35,7 @@ import { launcherOf } from './workers/worker-process';
 import type { WorkerCommand } from './workers/worker-process';
 
 export interface RunningServer extends Service {
-  /** The S3 URL. This and the next three fields are empty for a single-role process. */
+  /** The S3 URL. This and the next three fields are empty for a node run by `azimuth ROLE`. */
   readonly endpoint: string;
   readonly region: string;
   readonly accessKey: string;

@@ -93,7 +93,7 @@ export class ServerRoles {
     if (!signal.aborted) nodes.waitsFor = null;
   }
 
-  /** Stops all roles. Saves the newest known Raft log position, to detect a later rollback. */
+  /** Stops all roles. Saves the last known Raft position in parallel, as a disk may hang. */
   async stop(): Promise<void> {
     const { nodes } = this.#context;
     await Promise.all([nodes.close(), this.#histories.replace(nodes.local.seen.current)]);
@@ -162,7 +162,7 @@ export class ServerRoles {
   }
 
   /**
-   * Sets aside our outdated metadata replica, to rebuild it from peers. Returns false instead if
+   * Quarantines our outdated metadata replica, to rebuild it from peers. Returns false instead if
    * the members listed in the peer's handshake `newer` have no quorum without us.
    */
   async #rejoin(newer: Handshake, signal: AbortSignal): Promise<boolean> {

@@ -43,7 +43,7 @@ export interface Action<Target extends Deployment = Deployment> {
   run(run: Run<Target>, random: Random): Promise<void>;
 }
 
-/** A source of simulated actions: the clients, the operator or the fault injector. */
+/** The clients, the operator or the fault injector. All finish a phase before the next begins. */
 export interface Participant<Target extends Deployment = Deployment> {
   readonly actions: readonly Action<Target>[];
   /** The mean time between this participant's actions, not counting the run's idle periods. */

@@ -26,7 +26,6 @@ const ZONES_MIN = 3;
 
 /** The ground truth of all disruptions of a run, independent of what the servers report. */
 export class Disruptions {
-  /** The files in which a bit was flipped. */
   readonly corruptFiles = new Set<{ readonly server: Server; readonly path: string }>();
   readonly #clock: Clock;
   readonly #staysWithinPromise: boolean;
@@ -87,7 +86,7 @@ export class Disruptions {
     return !this.#staysWithinPromise || tolerates(region, servers);
   }
 
-  /** True if the region tolerates this fault on `servers` on top of its current faults. */
+  /** Like `allows`, but for a caller that holds the exclusive right to disrupt the region. */
   fits(region: Region, effect: Effect, servers: readonly Server[]): boolean {
     const now = (wanted: Effect): Server[] =>
       serversOf(this.during(region).filter((each) => each.effect === wanted));

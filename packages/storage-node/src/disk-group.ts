@@ -44,7 +44,7 @@ export interface DiskGroup extends Service {
 
 /** How long startup waits for a disk to open. A slower disk joins later. */
 const OPEN_WAIT_MS = 10_000;
-/** How long shutdown waits for a disk to close cleanly, by the disk's state. */
+/** How long shutdown waits for a disk to close. If it times out, startup runs crash recovery. */
 const CLOSE_WAIT_MS = { serving: 30_000, down: 1_000 };
 
 /**

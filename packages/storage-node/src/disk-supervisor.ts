@@ -15,7 +15,7 @@ const REASONS = {
 export interface DiskReport {
   readonly path: string;
   readonly diskId: DiskId;
-  /** A random id that changes each time the disk is opened. */
+  /** A random id that changes each time the disk is opened, as its index may have been rebuilt. */
   readonly openingId: string;
   readonly statistics: Omit<ShardStoreStatistics, 'state'> & {
     readonly state: Exclude<DiskState, 'lost'>;

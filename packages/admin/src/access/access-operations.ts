@@ -104,7 +104,7 @@ function adviseLocalCall(error: unknown): never {
   throw invalidArgument('the space for revocations is full', 'run it on a server, with --data');
 }
 
-/** Returns a principal's own access key ids, without keys created through an OpenID sign-in. */
+/** A principal's access key ids. Omits OpenID sign-in keys, which end with their creator. */
 function ownKeyIdsOf(id: string, directory: Directory): string[] {
   const { identities, rootAccountId, rootAccessKeyId } = directory;
   const stored = identities

@@ -38,7 +38,7 @@ export class PrivilegedSession implements AdminCaller {
   ): Promise<ResultOf<Name>> {
     const { signal } = this.#closed;
     const run = () => callOperation(this.#cluster, name, input, { ...options, signal });
-    // Skip auditing a read: only denied reads are audited, and this session is never denied.
+    // Skip reads: the trail omits successful admin reads, and this session is never denied.
     if (OPERATIONS.get(name)?.isReadOnly !== false) return run();
     const call = this.#audited(name, input, run);
     this.#running.add(call);

@@ -74,7 +74,7 @@ async function requireSafeDirectory(call: Call, directory: string): Promise<void
     throw invalidArgument(`${directory} is reserved for the data of this server`);
 }
 
-/** A warning for `azimuth status` if the audit log's directory overlaps this server's data. */
+/** The fault that `azimuth status` shows if the audit directory overlaps the server's data. */
 export function trailFaults(call: Call): readonly string[] {
   const directory = directoryOf(trailDocuments(call).settings.all().get(TRAIL_NAME) ?? null);
   if (directory === null || call.isReservedPath?.(directory) !== true) return [];

@@ -41,7 +41,7 @@ export async function verifyTrailCopy(
   };
 }
 
-/** Yields the name and text of each audit log file under `directory`, without blocking on I/O. */
+/** Yields each audit file's name and text. Blocking I/O would stall the admin keep-alives. */
 async function* readFiles(
   files: FileSystem,
   directory: string,

@@ -63,16 +63,15 @@ interface TrailCheck {
 }
 
 /**
- * Verifies one Raft group's Object Lock audit log in bounded memory, and returns its length and
- * hash. The log must extend the one verified earlier (`check.anchor`), and no logged decision may
- * violate a lock. A version logged with unexpired COMPLIANCE retention must exist and still have
- * it.
+ * Verifies an index group's Object Lock audit log in bounded memory, and returns its length and
+ * hash. The hashes must form a chain through `check.anchor`, and no logged decision may violate a
+ * lock. A version logged with unexpired COMPLIANCE retention must exist and still have it.
  */
 export async function verifyLockTrail(metadata: Metadata, check: TrailCheck): Promise<TrailAnchor> {
   const { group, anchor, signal, report, onRecovery, unexplainedMax = UNEXPLAINED_MAX } = check;
   let end: TrailAnchor = { length: 0, hash: '' };
   let isAnchored = anchor === undefined || anchor.length === 0;
-  /** Missing versions under an Object Lock hold, to report unless the log later shows a release. */
+  /** Missing versions under an event hold, to report unless the log later shows its release. */
   const unexplained = new Map<string, string>();
   let unexplainedLength = 0;
   const checkDecision = async (entry: LockDecision, textOf: (problem: string) => string) => {

@@ -22,7 +22,7 @@ import { explainedCluster } from './object-explanation';
 const LISTED_PER_GROUP_MAX = 1_000;
 /** Maximum versions sampled from a bucket to find out where its data is stored. */
 const READ_MAX = 256;
-/** Maximum blobs in a bucket's sample. A multipart version alone can have 10,000, one per part. */
+/** Sampling stops after this many blobs. One multipart version alone can have 10,000. */
 const BLOBS_MAX = 50_000;
 
 /** Where one object version's bytes are stored, sampled to estimate its bucket's durability. */
@@ -36,7 +36,6 @@ export type BucketExplanation = ReturnType<typeof summarizeBucket>;
 
 export interface BucketSample {
   readonly versionsListed: number;
-  /** True when the listing covered all versions. */
   readonly isListComplete: boolean;
   readonly versions: readonly SampledVersion[];
 }

@@ -1,6 +1,6 @@
 /**
  * Queries other gateways about the requests they serve. Each registers its address in the root Raft
- * group, and responds on its S3 port. Messages are encrypted with the cluster's master key.
+ * group, and responds on its S3 port. Messages are encrypted with the cluster's root key.
  */
 import { Documents } from '@azimuth/cluster-client';
 import type { DocumentAccess } from '@azimuth/cluster-client';

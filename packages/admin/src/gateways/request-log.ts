@@ -28,7 +28,7 @@ export interface ActivitySlot {
   errors: number;
   receivedBytes: number;
   sentBytes: number;
-  /** Histogram of the time to first byte. Bin i counts requests up to `latencyOfClass(i)` ms. */
+  /** Time-to-first-byte histogram, not cumulative. Bin i ends at `latencyOfClass(i)` ms. */
   readonly latencies: number[];
   /** The gateway limits that caused requests to be rejected. Absent from release 1.0 gateways. */
   limitsReached?: readonly AdmissionLimit[];

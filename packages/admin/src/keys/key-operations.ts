@@ -124,7 +124,7 @@ export const KEY_OPERATIONS = {
       return { arns: await restoreKeyring(keyring, copy) };
     },
   ),
-  /** Deletes invalid KMS key records at once. Needs the cluster secret, not just an access key. */
+  /** Deletes invalid KMS keys. Needs the cluster secret: it skips the deletion waiting period. */
   PruneKeyring: {
     ...writes({ ids: z.array(text).default([]) }, pruneKeyring),
     needsLocalCaller: true,

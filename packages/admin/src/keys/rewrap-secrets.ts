@@ -28,7 +28,7 @@ import type { ClusterAccess } from '../cluster-access';
 import type { Call } from '../operation';
 import { storeTargets } from '../regions/target-operations';
 
-/** How long to wait for all nodes to report which root keys they have. */
+/** How long nodes get to report which root keys they have. They poll every second. */
 const ROLL_CALL_MS = 3_000;
 const SECRETS_PER_COMMAND = 1_000;
 

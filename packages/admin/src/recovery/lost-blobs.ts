@@ -77,7 +77,7 @@ export async function findLostBlobs(source: Source, recovery: Recovery): Promise
 
 /**
  * Adds a disk's blobs created in a time span to `sizes`; false if the listing is incomplete. The
- * span's start depends on the metadata hash partition (`slot`) to which a blob belongs.
+ * span's start depends on the blob's index slot, as each index group was recovered to its own time.
  */
 async function listBetween(
   { storage, signal }: Source,

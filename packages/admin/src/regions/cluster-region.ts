@@ -63,6 +63,7 @@ export class ClusterRegion implements RegionAccess {
 
   async backlog(to: string): Promise<Backlog> {
     const bucketsWithoutCopy: string[] = [];
+    // Keep only running totals: one record per bucket, rule and index group could mean millions.
     const totals = { versions: 0, bytes: 0, failedVersions: 0, sinceMs: null as number | null };
     await mapLimited(await listBuckets(this.#cluster), PARALLEL_MAX, async (bucket) => {
       const destinations = destinationsIn(bucket, to);

@@ -226,7 +226,7 @@ function verdictIn(
   return isTopChecked || present.some((id) => id === top?.versionId) ? 'equal' : 'different';
 }
 
-/** True if the newest of a version's copies at the destination got the version id `null`. */
+/** True if a version's last copy got the version id `null`, as in MinIO for keys ending in `/`. */
 function isUnversioned(copyIds: readonly string[]): boolean {
   return copyIds.at(-1) === 'null';
 }
@@ -359,7 +359,7 @@ function openVerdict(status: Status): Verdict | null {
   return status === 'FAILED' ? 'failed' : null;
 }
 
-/** Version attributes that may legitimately differ between regions. */
+/** Attributes that may differ between regions, plus `replica`, which `isSameOrigin` compares. */
 const NOT_COMPARED: ReadonlySet<string> = new Set([
   'changed',
   'encryption',
@@ -436,7 +436,6 @@ class Lookahead<Version extends { readonly key: string }> {
     return this.#next;
   }
 
-  /** Takes the next version if it is of this key. */
   async takeOf(key: string): Promise<Version | null> {
     const next = await this.peek();
     if (next?.key !== key) return null;

@@ -29,7 +29,7 @@ export async function connectRegions(endpoints: readonly RegionEndpoint[], clock
   if (repeated !== undefined) throw invalidArgument(`the region ${repeated} is named twice`);
   const peers = new Set(contacts.flatMap(({ found }) => found?.peers ?? []));
   const missing = [...peers].filter((name) => !names.includes(name));
-  // If just one endpoint is down and one replication peer is unaccounted for, they are the same.
+  // Infer an unreachable region's name by elimination: its recovery points are stored by name.
   const isUnambiguous = missing.length === 1 && names.length === endpoints.length - 1;
   const [inferred] = isUnambiguous ? missing : [];
   const omitted = endpoints.length === 1 ? missing : [];

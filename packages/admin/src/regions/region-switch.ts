@@ -17,7 +17,6 @@ export interface Backlog {
 
 export interface RecoveryPoint {
   readonly bucket: string;
-  /** The source region of the replication. */
   readonly from: string;
   /** Every change that region `from` acknowledged before this time has arrived. 0 if unknown. */
   readonly completeMs: number;
@@ -115,7 +114,8 @@ export async function switchOver(
     versions === 0 || (sinceMs !== null && clock.wallMs() - sinceMs < CAUGHT_UP_MS);
   const isEmpty = ({ versions }: Backlog): boolean => versions === 0;
   await waitForCopies(others, { to, deadlineMs, isEnough: isCaughtUp }, tools);
-  // On failure, these regions are made passive before the formerly active ones are reactivated.
+  // The regions that a rollback makes passive first. The target is added only once it may be
+  // active: it may be what has failed, and must not block the rollback needlessly.
   const toFence: RegionAccess[] = [];
   try {
     for (const region of others) await region.setMode('passive');

@@ -47,7 +47,7 @@ export class CopyRepair {
     this.#batchVersions += 1;
   }
 
-  /** Flushes the last batch. Returns how many versions were queued to be replicated again. */
+  /** Flushes the last batch and marks the repair as ended. Returns how many it has requeued. */
   async finish(): Promise<number> {
     await this.#requestBatch();
     await this.#record(false);

@@ -14,7 +14,7 @@ import type { Call, Fields } from '../operation';
 
 const BUCKET_NAME = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const REGION_NAME = /^[a-z0-9-]{1,32}$/;
-/** Maximum replication targets per bucket. */
+/** Maximum replication targets per bucket. Bounds the bucket record and the work per version. */
 const TARGETS_MAX = 32;
 
 const TARGET = { bucket: text, destination: text };

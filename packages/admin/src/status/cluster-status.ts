@@ -37,13 +37,12 @@ export interface ClusterResponses extends MetadataResponses {
   readonly outboxes: readonly { readonly group: string; readonly counts: OutboxCounts | null }[];
   /** Shards on unreadable disks, estimated from the other disks of their placement groups. */
   readonly unreadableShards: number | null;
-  /** Corrupt shards that objects still reference, by disk. No entry means none, or unknown. */
+  /** Corrupt shards still referenced, by disk. Without an entry, the node's own count applies. */
   readonly corruptShards: ReadonlyMap<DiskId, number>;
   readonly repairs: RepairSample | null;
   readonly repair: RepairRecord | null;
   /** Scrub progress of the disks whose nodes respond. */
   readonly scrubs: readonly DiskScrubProgress[];
-  /** Wall time at which the responses were collected. */
   readonly nowMs: number;
 }
 
@@ -259,8 +258,8 @@ function raftGroups(responses: MetadataResponses) {
 }
 
 /**
- * Counts placement groups by health. `reduced`: created during an outage with fewer shards than
- * configured. `degraded`: any other with an unwritable disk or a running backfill.
+ * Counts placement groups by health. `reduced`: created on the remaining nodes during an outage.
+ * `degraded`: any other with an unwritable disk or a running backfill.
  */
 function countGroups(map: ClusterMap | null) {
   const counts = { whole: 0, degraded: 0, reduced: 0 };

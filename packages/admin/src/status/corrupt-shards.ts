@@ -25,7 +25,7 @@ export async function countCorruptShards(
     async ({ diskId, node }) => {
       const findings = await cluster.storage.findingsOf(node, diskId, FINDINGS_MAX);
       if (findings === null || findings.length >= FINDINGS_MAX) return null;
-      // Keep the shards that belong on this disk, and those whose placement group is unknown.
+      // Skip stray copies. A corrupt index entry hides a shard's placement group, so count those.
       const inPlace = findings.filter(
         ({ pgId, shardIndex }) => (map.groups.get(pgId)?.slots[shardIndex] ?? diskId) === diskId,
       );

@@ -79,7 +79,7 @@ export function durabilityStatement(responses: DurabilityInputs) {
     ...ofGroups,
     blobsAtRisk: blobsAtRisk?.slice(0, BLOBS_SHOWN_MAX) ?? null,
     blobsAtRiskTotal: repairs?.total ?? null,
-    /** How many of the blobs queued for repair were inspected. This report ignores the others. */
+    /** How many of the blobs queued for repair were inspected. `losses` ignores the others. */
     blobsInspected: repairs?.entries.length ?? null,
     metadata,
   };

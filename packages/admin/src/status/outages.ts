@@ -92,8 +92,8 @@ function disksOf(map: ClusterMap, nodes: readonly StorageNodeEntry[]): string[] 
 }
 
 /**
- * Sums the used bytes of the nodes' disks, as reported to the leader. A disk without a report
- * counts as the average of those with one. Null if there are no reports at all.
+ * Sums the used bytes of the nodes' disks; null without any reports. A new leader has none from
+ * nodes that were already down, so an unreported disk counts as the average of the others.
  */
 function usedBytes(
   map: ClusterMap,

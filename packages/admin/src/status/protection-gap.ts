@@ -3,7 +3,7 @@ import { isChanging } from '@azimuth/records';
 
 import type { ClusterStatus } from './cluster-status';
 
-/** Most log entries by which a Raft replica may lag and still count as caught up. */
+/** Most entries a Raft replica may lag. One further behind would stall commits if another stops. */
 const APPLY_LAG_MAX = 1_000;
 
 /** Returns why it is not yet safe to stop a zone; null when any one zone may stop now. Pure. */

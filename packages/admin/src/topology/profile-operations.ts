@@ -59,10 +59,7 @@ async function changeProfile(call: Call<ConversionStep>, input: Fields<typeof CH
   return forecast;
 }
 
-/**
- * Reports progress until all data is re-encoded with the erasure profile `to`.
- * @throws StoreError INVALID_ARGUMENT if the profile is changed again meanwhile
- */
+/** Reports re-encoding progress. @throws StoreError INVALID_ARGUMENT on another profile change */
 async function followConversion(call: Call<ConversionStep>, to: Profile): Promise<void> {
   /** The progress last reported. Null until our cluster map shows the new erasure profile. */
   let last: ConversionStep | null = null;

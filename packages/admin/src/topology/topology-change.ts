@@ -152,7 +152,7 @@ export function progressOf(map: ClusterMap, change: TopologyChange) {
   };
 }
 
-/** True if writes can go to an active, replicated placement group with none of the disks `ids`. */
+/** True if an active replicated placement group, which takes objects of any size, avoids `ids`. */
 function writesElsewhere(groups: readonly PlacementGroup[], ids: ReadonlySet<DiskId>): boolean {
   const isElsewhere = ({ state, slots, zone }: PlacementGroup): boolean =>
     state === 'active' && zone === undefined && !slots.some((diskId) => ids.has(diskId));

@@ -25,7 +25,7 @@ import type { FoundValue, LargeValue, ValueFile, ValueReference } from './value-
 const BODY_KIND = 'd'.charCodeAt(0);
 const PART_KIND = 'p'.charCodeAt(0);
 const VALUE_BYTES_MIN = 512;
-/** Most live bytes that one garbage collection step copies out of a mostly dead value file. */
+/** Bytes of a mostly dead value file that one garbage collection step scans for live values. */
 const COLLECT_BYTES_MAX = 256 * 1024;
 /** Number of garbage collection steps in one `reclaim` call. Log entries wait during the call. */
 const RECLAIM_STEPS = 32;

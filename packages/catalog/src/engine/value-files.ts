@@ -35,8 +35,8 @@ export interface ValueFile {
   /** Bytes of records that the store refers to. */
   liveBytes: number;
   /**
-   * Null while the store references the file. When the last reference goes, this is set to the
-   * count of readers opened so far. The file is deleted once all of those readers have closed.
+   * Null until garbage collection has proved the file unreferenced; then the count of readers
+   * opened so far. The file is deleted once all of those readers have closed.
    */
   emptiedAt: number | null;
 }

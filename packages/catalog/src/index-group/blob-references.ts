@@ -137,7 +137,7 @@ export class BlobReferences {
       if (pair === undefined) break;
       const { blobId } = decodeBlobReference(pair[1]).blob;
       slot = indexSlotOfBlob(blobId);
-      // Blob ids sort by hash slot, then time. If this blob is too old, the seek has run past its
+      // Blob ids sort by index slot, then time. If this blob is too old, the seek has run past its
       // slot into the start of a later one. Seek to `fromMs` within that slot.
       if (createdMsOfBlob(blobId) < fromMs) continue;
       firstMs = Math.min(firstMs ?? Infinity, createdMsOfBlob(blobId));

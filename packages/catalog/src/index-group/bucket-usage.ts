@@ -34,7 +34,7 @@ export interface BucketUsage {
   readonly deletedMs: number;
   /** The Raft group's latest split when usage was counted. The next one makes the counts stale. */
   readonly split: number;
-  /** The bucket's byte count. Absent until the `StartMeter` command enables counting. */
+  /** Byte count. Absent until `StartMeter`, so that all replicas count from the same log entry. */
   readonly meter?: Meter | undefined;
   /** Count and size of the deleted or overwritten versions that are kept for undelete. */
   readonly kept: Amount;
@@ -43,9 +43,9 @@ export interface BucketUsage {
    * the largest such gap, so a read as of time t can skip versions ordered after t + `leadMs`.
    */
   readonly leadMs: number;
-  /** When a version was last purged for good. Point-in-time reads before then may be incomplete. */
+  /** Latest removal time of a version no longer kept. Earlier point-in-time reads may miss it. */
   readonly forgottenMs: number;
-  /** When the bucket last received a version by replication or import. */
+  /** When a replicated or imported version last arrived. Only those can arrive out of order. */
   readonly replicaMs: number;
   /** Whose size quota pays for the bucket's metadata. While null, metadata is not counted. */
   readonly payer: Payer | null;
@@ -165,7 +165,7 @@ export class BucketUsageStore {
     this.#write(bucketId, this.read(bucketId));
   }
 
-  /** Deletes a bucket's usage counters for a hash partition that moved to another index group. */
+  /** Deletes a bucket's usage counters for an index slot that moved to another index group. */
   dropShare(key: Buffer): void {
     const [versions, , , keptVersions] = this.#share(key);
     this.#counters.versions -= versions + keptVersions;
@@ -225,7 +225,7 @@ export class BucketUsageStore {
     nowMs: number,
   ): void {
     const { versions = 0, uploads = 0, bytes = 0, kept = NOTHING } = change;
-    // Read the total before updating the per-partition counts below. `read` may recompute it from
+    // Read the total before updating the index slot's counts below. `read` may recompute it from
     // them, and the change would then be counted twice.
     const usage = this.read(bucketId);
     const ofSlot = shareKey('N', bucketId, indexSlotOfKey(bucketId, key));

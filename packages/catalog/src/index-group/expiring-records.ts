@@ -9,7 +9,7 @@ import { pastPrefix, plainKey } from './record-keys';
 /** Old records evicted per new one while an account is over quota, so that its excess shrinks. */
 const FORGOTTEN_PER_ADD = 2;
 const EXPIRED_PER_ENTRY_MAX = 4;
-/** Most records that one `trim` call deletes to get back under a size quota. */
+/** Most deletions per `trim` call: enough of the smallest records to offset one of the largest. */
 const TRIMMED_PER_ENTRY_MAX = 16;
 
 /** The owner of records with a TTL: an account id, or the `Payer` whose size quota they use. */

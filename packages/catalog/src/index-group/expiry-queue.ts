@@ -9,7 +9,7 @@ const EVICTIONS_PER_ENTRY_MAX = 4;
 
 /**
  * A FIFO queue that expires upload tombstones, which all have the same lifetime. Entries are
- * numbered consecutively, so finding the oldest takes a point read instead of a range scan.
+ * numbered consecutively, because applying a log entry is synchronous and cannot scan a range.
  */
 export class ExpiryQueue {
   readonly #records: CheckedStore;

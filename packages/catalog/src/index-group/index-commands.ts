@@ -31,7 +31,7 @@ import { TOMBSTONE_MS } from './upload-store';
 
 type Args<Name extends IndexCommandName> = IndexCommands[Name]['args'];
 
-/** Fraction of the metadata quota for each kind of expiring record, such as removed versions. */
+/** Quota fraction that version tombstones, change counts and upload tombstones may each use. */
 const HISTORY_SHARE = 1 / 8;
 
 const HANDLERS: IndexHandlers = {

@@ -121,10 +121,7 @@ export class IndexState {
       readonly draft: VersionDraft;
       readonly partsCount: number;
       readonly uploadId?: string;
-      /**
-       * The version's data, or the id of stored data to share. The caller counts that new
-       * reference.
-       */
+      /** The version's data, or the id of a shared body, whose reference the caller has counted. */
       readonly body: VersionBody | number;
     },
     context: CommandContext,

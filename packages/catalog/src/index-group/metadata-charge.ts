@@ -1,4 +1,4 @@
-/** Computes how many bytes a metadata record counts against a size quota. Pure. */
+/** Computes how many bytes a metadata record counts against a size quota. Pure. See decision 47. */
 import { sumOf } from '@azimuth/common';
 import type { MetadataBudget, VersionAttributes } from '@azimuth/records';
 
@@ -18,7 +18,7 @@ export function chargeOf(key: Buffer, attributes: Partial<VersionAttributes> = {
   return OVERHEAD_BYTES + 2 * key.length + sumOf(chosen.map(textBytesOf));
 }
 
-/** Sums the bytes of all strings and field names in a value. Null fields count as absent. */
+/** Sums string and field name bytes. Null counts as absent, so a stored value measures the same. */
 function textBytesOf(value: unknown): number {
   if (typeof value === 'string') return Buffer.byteLength(value);
   if (typeof value !== 'object' || value === null) return 0;

@@ -1,4 +1,4 @@
-/** Tracks the bytes that a bucket uses and has reserved in one metadata shard. Pure. */
+/** Tracks the bytes that a bucket uses and has reserved in one index group. Pure. */
 import { StoreError, sumOf } from '@azimuth/common';
 import { RESERVATION_MS, sumAmounts } from '@azimuth/records';
 import type { Amount, IndexCommands, MeteredUsage } from '@azimuth/records';

@@ -142,7 +142,7 @@ export function allFieldsOf(content: Buffer): Buffer {
   return content.subarray(2);
 }
 
-/** True if an encoded version links to an older one of its key. Avoids decoding the record. */
+/** Tests an encoded version's `olderSequence` in place, by skipping its id and its sequence. */
 export function hasOlderVersion(content: Buffer): boolean {
   let at = 2 + content.readUInt16BE(0) + 1;
   at += content[at] === TEXT_8 ? 2 + content.readUInt8(at + 1) : 1 + (content.readUInt8(at) & 0x1f);

@@ -26,7 +26,7 @@ export interface UploadTombstone {
   readonly result: CompleteResult | null;
 }
 
-/** Stores multipart uploads and their parts. */
+/** Stores multipart uploads and their parts. A bitmap of part numbers avoids range reads. */
 export class UploadStore {
   readonly #records: CheckedStore;
   readonly #usage: BucketUsageStore;

@@ -11,7 +11,7 @@ import type { RootHandlers, RootState } from './root-state';
 import { removeScans } from './scan-commands';
 
 const LATER_NAMES_APPLY_VERSION = 28;
-/** How many former names, besides its first, a bucket keeps after renames by `undelete --as`. */
+/** Former names kept, besides the first, after `undelete --as`. Each slows authorization. */
 const LATER_NAMES_MAX = 8;
 
 export const BUCKET_COMMANDS = {
@@ -132,8 +132,8 @@ export function windowMsIn(state: RootState, bucket: Pick<BucketRecord, 'windowD
 }
 
 /**
- * A recreated bucket keeps deleted data recoverable for as long as its predecessors did. Returns
- * the longest such period among the owner's deleted buckets with this name.
+ * Returns the longest recovery window among the owner's deleted buckets with this name. A new
+ * bucket inherits it, so that recreating a bucket cannot remove this protection of deleted data.
  */
 function inheritedWindow(
   state: RootState,

@@ -18,7 +18,7 @@ const OPERATOR_CONFIGURATIONS = [
 
 type Configurations = BucketRecord['configurations'];
 
-/** Returns the priority with which a bucket configuration is charged to the metadata quota. */
+/** Returns a configuration's quota priority, so that tenants cannot crowd out system settings. */
 export function claimOf(configuration: string): Claim {
   if (OPERATOR_CONFIGURATIONS.includes(configuration)) return 'reserve';
   const isWrittenByUs =

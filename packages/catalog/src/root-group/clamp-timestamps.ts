@@ -20,7 +20,7 @@ export function clampTimestamps(state: RootState, nowMs: number): void {
   clamp('disk', 'downSinceMs', 'drainedMs');
   clamp('intent', 'sinceMs');
   clamp('bucket', 'createdMs', 'deletingSinceMs');
-  // Keep a `deletedMs` that is in the future: clamping it would end the undelete period sooner.
+  // Keep `deletedMs`: if the new time is wrong, clamping would end the undelete period too early.
   clamp('deleted', 'createdMs');
   clamp('region', 'changedMs');
   clamp('repair', 'reportedMs', 'verificationRequestedMs');

@@ -15,7 +15,7 @@ import type { RootRecords, RootState } from './root-state';
 
 type Deleted = RootRecords['deleted'];
 
-/** Settings that a deleted but still restorable bucket may lose, to free its owner's quota. */
+/** Settings that a deleted bucket may lose to free quota. No stored version may depend on them. */
 const DISPOSABLE: ReadonlySet<string> = new Set([
   'acl',
   'analytics',

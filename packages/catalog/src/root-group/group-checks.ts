@@ -12,8 +12,8 @@ import { withoutField } from '../without-field';
 import type { RootHandlers, RootState } from './root-state';
 
 /**
- * After a disk outage, blobs written during it are checked for missing shards. So are those created
- * up to this long before it was detected, since their writes may still have been running.
+ * The check for missing shards after a disk outage also covers blobs created this long before the
+ * outage was detected, since their writes may still have been running.
  */
 const OUTAGE_MARGIN_MS = 60_000;
 /** Staggers periodic checks: the multiples of this number spread evenly over [0, 1). */

@@ -30,8 +30,7 @@ export function recoverRoot(
     const down = { state: 'down', downSinceMs: nowMs, recoveryEpoch: recovery.epoch } as const;
     state.put('node', each.nodeId, { ...each, ...down });
   }
-  // Watchers may have cached changes that the recovery lost. Rewriting the settings makes them
-  // reload the whole cluster map.
+  // Rewrite the settings to send watchers the full map: theirs may have changes that are now lost.
   state.put('settings', '', state.map().settings);
 
   restartScans(state);

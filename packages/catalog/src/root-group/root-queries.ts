@@ -139,7 +139,7 @@ export function watchResult(
   const { state, watchLog } = commands;
   const version = state.counters.mapVersion;
   if (since === version) return { kind: 'unchanged', version };
-  // Null means that the watcher gets the full map: it has none, or a version that we do not know.
+  // Null sends the full map: the watcher has none, is ahead of us, or is too far behind.
   const changed = since === 0 || since > version ? null : watchLog.since(since);
   if (changed === null || (changed.has('settings') && !takesSettings)) {
     return { kind: 'full', version, map: fullDocument(state, withIdentities) };

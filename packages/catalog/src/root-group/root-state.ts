@@ -126,7 +126,7 @@ export class RootState {
   readonly #runningScans = new Set<BucketScan>();
   readonly #openChecks = new Set<GroupCheck>();
   #map: ClusterMap | null = null;
-  /** The cluster map's fields by record kind, cached so that unchanged ones stay `===`. */
+  /** Cached fields of the cluster map, by record kind. Planners detect changes by `!==`. */
   readonly #parts = new Map<RootKind, unknown>();
 
   constructor(records: CheckedStore, counters: Counters, watchLog: WatchLog) {
@@ -181,7 +181,6 @@ export class RootState {
     return this.#openChecks;
   }
 
-  /** Returns the metadata nodes, sorted by node id. */
   metadataNodes(): MetadataNodeEntry[] {
     return [...this.#mirror.metadata.values()].sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   }

@@ -179,7 +179,7 @@ function registerDisks(
   }
 }
 
-/** Returns the disk in `state`. A disk that was already down keeps its `downSinceMs`. */
+/** Sets a disk's state. Keeps `downSinceMs`, so that node restarts do not delay the repair. */
 function inState(disk: DiskEntry, state: DiskEntry['state'], nowMs: number): DiskEntry {
   if (state !== 'down') return { ...withoutField(disk, 'downSinceMs'), state };
   return { ...disk, state, downSinceMs: disk.downSinceMs ?? nowMs };

@@ -51,10 +51,7 @@ function bucketOf(state: RootState, bucketId: string) {
   return state.bucketWithId(bucketId) ?? state.get('deleted', bucketId);
 }
 
-/**
- * Returns how long deleted data stays recoverable in `scope`, which is a bucket id or
- * `DEFAULT_WINDOW`. Null for an unknown bucket.
- */
+/** How long deleted data stays recoverable in `scope`; null if it names an unknown bucket. */
 function currentMs(state: RootState, scope: string): number | null {
   const bucket = scope === DEFAULT_WINDOW ? {} : bucketOf(state, scope);
   return bucket && windowMsIn(state, bucket);

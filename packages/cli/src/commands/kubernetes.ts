@@ -107,8 +107,7 @@ function storeControl(context: CliContext): StoreControl {
     state: () =>
       admin.call('GetRolloutState', {}).catch(async (error: unknown) => {
         if (!(error instanceof StoreError)) throw error;
-        // Reconnect to learn the current metadata nodes: a backup restore may have replaced them
-        // all.
+        // Reconnect to find the metadata nodes again: a backup restore may have replaced them all.
         await admin.close();
         admin = open();
         const gap = 'a response from the cluster';

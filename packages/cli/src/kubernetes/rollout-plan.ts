@@ -87,7 +87,10 @@ function unhealthyZones({ zones, store }: RolloutState): readonly string[] {
   return [...new Set([...unready, ...store.hurtZones])];
 }
 
-/** Kubernetes may evict all pods in the drained zone `openZone`, and `maxUnavailable` others. */
+/**
+ * Returns the safe evictions: all pods in `openZone`, which is in maintenance and has no Raft
+ * leaders or writes, and `maxUnavailable` pods elsewhere.
+ */
 export function allowedDisruption(state: RolloutState): {
   readonly openZone: string | null;
   readonly maxUnavailable: number;

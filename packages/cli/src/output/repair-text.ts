@@ -102,7 +102,7 @@ function waitFor(outage: OutageStatus, nowMs: number): string {
   return `${what} ${isOut}: repair waits ${left} for its return, then ${rebuilds}`;
 }
 
-/** Estimates the time to rebuild `bytes` at a fixed, assumed repair speed. */
+/** Estimates a rebuild time at an assumed speed: the measured one covers too little data. */
 function timeFor(bytes: number): string {
   const { repairBytesPerSecond } = DEFAULT_CONDITIONS;
   const duration = renderDuration(bytes / repairBytesPerSecond);

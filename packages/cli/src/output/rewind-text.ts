@@ -28,6 +28,7 @@ export function describePreview(preview: ResultOf<'PreviewRewind'>): string[] {
   ];
 }
 
+/** Warns that restored versions get the default retention, which an attacker may have set. */
 function describeRetention(retention: DefaultRetention | null): string[] {
   if (retention === null) return [];
   const days = counted(Math.round(retention.periodMs / DAY_MS), 'day');

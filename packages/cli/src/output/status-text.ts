@@ -153,7 +153,6 @@ function renderVolumes({ metadata }: ClusterStatus): string[] {
 const FINDINGS_SHOWN_MAX = 5;
 const REMEDIES = { local: 'from its own disk', peers: 'from its peers' } as const;
 
-/** Renders halted Raft groups, rebuilding replicas and detected metadata corruption, if any. */
 function renderFindings({ findings, damagedReplicas, haltedGroups }: ClusterStatus): string[] {
   const lines = [
     ...haltedGroups.flatMap(renderHalt),
@@ -188,7 +187,7 @@ function renderFinding(finding: ClusterStatus['findings'][number]): string {
   return `${renderTime(foundMs)} ${nodeId}: ${text}`;
 }
 
-/** Renders the notice about suspended IAM principals, if there are any. */
+/** Renders the notice about suspended IAM principals. Release 1.0 gateways omit `arns`. */
 function suspensionNotice(arns: readonly string[] = []): string[] {
   if (arns.length === 0) return [];
   const roots = arns.filter((arn) => /^arn:aws:iam::\d+:root$/.test(arn));

@@ -32,7 +32,7 @@ export interface BackupEntry {
   readonly id: string;
   /** The backup has every change before this time. Raised later if nothing has changed since. */
   readonly asOfMs: number;
-  /** When the backup was taken, on the cluster's monotonic clock. Release 1.0 did not store it. */
+  /** `asOfMs` on a clock that skips jumps and downtime. Absent in release 1.0: use `asOfMs`. */
   readonly elapsedMs?: number;
   /** True once the clock was set back to before the backup's timestamp, so its age is unknown. */
   readonly isDateSuspect?: boolean;

@@ -71,7 +71,7 @@ export function newBackupId(nowMs: number, random: Random): string {
   return `${time}-${random.bytes(2).toString('hex')}`;
 }
 
-/** When the backup with this id began. */
+/** Returns the time at which the backup with this id began. */
 export function backupTimeOf(id: string): number {
   return Date.parse(id.replace(/^(\d{4})(..)(..)T(..)(..)(..)(...)Z.*/, '$1-$2-$3T$4:$5:$6.$7Z'));
 }

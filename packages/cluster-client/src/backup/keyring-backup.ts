@@ -47,8 +47,8 @@ export async function restoreKeyring(keyring: Keyring, text: string): Promise<st
   for (const key of valid.map((each) => keyring.rewrapped(each))) {
     const state = key.isManaged === true ? 'Enabled' : 'Disabled';
     const back: KeyRecord = { ...key, state, deletionMs: undefined };
-    // Overwrite a stored key of the same id if it lacks the key material that the backup has. Keys
-    // never lose their material, so it cannot be the original.
+    // Overwrite a stored key of the same id that has no key material although the backup's has.
+    // Keys never lose their material, so it is a forgery.
     const isImpostor = ({ materials }: KeyRecord): boolean =>
       materials.length === 0 && key.materials.length > 0;
     const stored = await keyring.keys.update(key.keyId, (present) =>

@@ -157,8 +157,7 @@ async function pinSnapshots(
           ...((await request({ action: 'lend', group, indexMin })) as PinnedSnapshot),
         });
       }
-      // Query each index group again, only to throw if it has split since its snapshot: the backup
-      // would lack the new group (S4).
+      // This query throws if the index group has split since: the backup would lack its child (S4).
       for (const name of indexGroupsOf(map)) await committedIndex(context, name);
       if (groups.at(-1)?.mapVersion === map.version || round === ROUNDS_MAX)
         return { groups, sourceCount: pinningNodes.size, read, release };

@@ -52,7 +52,7 @@ export async function takeBackup(
   const rootKeys = keys.map(fingerprintOf);
   const key = new BackupKey(required(keys[0], 'root key'), clusterId);
   const catalog = new BackupCatalog(context);
-  // Chunks of completed backups in `catalog` are trusted. Others are verified before reuse.
+  // Trust only completed backups in `catalog`: others may be corrupt, and are verified first.
   const recent = isThorough ? [] : catalog.current.backups.filter(({ result }) => result !== null);
   const trustedIds = recent.map((each) => each.id);
   const writer = await BackupWriter.open(stores, key, { ...context, trustedIds });
@@ -90,8 +90,7 @@ export async function takeBackup(
       const head = { id, asOfMs: entry.asOfMs, cluster, nodes, nodeId, rootKeys, keyring };
       await writer.write(head, snapshots).catch(async (error: unknown) => {
         if (!hasCode(error, 'STATE_CORRUPT')) throw error;
-        // `withSnapshots` will retry on another node, maybe hours after we began. Redate the
-        // backup.
+        // Redate the backup (T1): the retry on another node may take its snapshots hours later.
         [entry.asOfMs, entry.elapsedMs] = [context.leaderNowMs(), context.elapsedMs()];
         await catalog.changeEntry(id, { asOfMs: entry.asOfMs, elapsedMs: entry.elapsedMs });
         throw error;

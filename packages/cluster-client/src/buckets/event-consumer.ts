@@ -127,8 +127,8 @@ export class EventConsumer {
   ): Promise<void> {
     const ends = new Map<EventCursor, number>();
     const cursors = await Promise.all(groups.map((group) => this.open(group, options)));
-    // Note each log's end first (`advance(0)` only reads it), and later skip only that far: the
-    // scan in `compareAll` may miss changes made while it runs.
+    // Note each log's end, and skip only that far: `compareAll` may miss later changes.
+    // `advance(0)` moves nothing, but returns an end whose changes all later listings show.
     for (const cursor of cursors) ends.set(cursor, await cursor.advance(0, options));
     await handler.compareAll();
     for (const [cursor, end] of ends) await cursor.advance(end, options);
@@ -166,9 +166,8 @@ export class EventCursor {
 
   /**
    * Returns up to {@link BATCH_EVENTS} events; none at the end of the log. `isGap` is true if the
-   * log has dropped unread events before them. Callers must skip events with `isMoved`, or they
-   * would be handled twice: their object keys now belong to another Raft group, whose log has them
-   * too.
+   * log has dropped unread events before them. Callers must skip events with `isMoved`: after a
+   * split, their keys belong to another index group, whose log has them too.
    */
   async read(options: CallOptions = {}) {
     const { group, bucketId } = this.#key;

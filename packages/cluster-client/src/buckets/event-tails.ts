@@ -80,10 +80,7 @@ export class EventTails {
     }
   }
 
-  /**
-   * Waits for the next poll of the event logs, which all listeners share. That poll starts after
-   * this call, so it sees the consumers that the caller has registered.
-   */
+  /** Joins the next shared poll. It starts after this call, so it sees the caller's consumers. */
   #poll(): Promise<Logs> {
     const { metadata, view, clock } = this.#parts;
     return (this.#nextLogs ??= clock.sleep(POLL_MS).then(() => {

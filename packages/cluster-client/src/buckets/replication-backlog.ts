@@ -74,8 +74,8 @@ export function recoveryPointOf(
   );
   if (hasFailed || undated.includes(destination)) return null;
   const sinceMs = oldest.find((copy) => copy.destination === destination)?.sinceMs;
-  // Return null if `verify --repair` is running, or ended after the time we would return: it finds
-  // missing replicas of any age.
+  // A `verify --repair` has found replicas missing, which can be of any age. So return null if it
+  // is still running, or ended after the time that we would return.
   const repairedMs = repair === null ? -Infinity : (repair.finishedMs ?? Infinity);
   if (repairedMs >= Math.min(sinceMs ?? readMs, readMs)) return null;
   if (sinceMs === undefined) return readMs;

@@ -19,9 +19,8 @@ export interface DataPathOptions {
   readonly transfersMax?: number | undefined;
   readonly clock: Clock;
   /**
-   * The creation time to put in new blob ids. Backups and garbage collection read a blob's age from
-   * it, so it must be roughly right. Default: `clock`. That is safe only on a gateway: if its clock
-   * is over 15 minutes off, it rejects signed requests with RequestTimeTooSkewed.
+   * The creation time to put in new blob ids. Backups and garbage collection rely on it. Default:
+   * `clock`, which is safe only on a gateway, where signed requests fail if it is 15 minutes off.
    */
   readonly blobTimeMs?: (() => number) | undefined;
   readonly random: Random;

@@ -108,7 +108,7 @@ export class ReadHedging {
     return true;
   }
 
-  /** Counts retries of failed reads against the limit on hedged reads, but never refuses them. */
+  /** Charges the hedge budget for reads that replace unavailable shards. Never refuses (E2). */
   replace(requests: number): void {
     this.#counts.replacement += requests;
     this.#tokens = Math.max(-HEDGE_DEBT_MAX, this.#tokens - requests);

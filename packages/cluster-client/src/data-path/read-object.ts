@@ -18,7 +18,7 @@ const WINDOW_STRIPES_MAX = 4;
 
 /** Maximum bytes fetched at a time by a read that got no memory for read-ahead buffers. */
 const STEP_BYTES = 256 * 1024;
-/** Bytes delivered at a time by a read that got no memory for read-ahead buffers. */
+/** Bytes delivered at a time without read-ahead memory. Small, as ciphers and TLS copy them. */
 const PIECE_BYTES = 64 * 1024;
 
 const NO_BYTES = new Uint8Array(0);

@@ -121,7 +121,7 @@ export class StripeReader {
     return reader;
   }
 
-  /** Reads the stripe. Even if it fails (TOO_FEW_SHARDS, ZONE_OUT, CANCELLED), call `release`. */
+  /** Reads the range. Even if it fails (TOO_FEW_SHARDS, ZONE_OUT, CANCELLED), call `release`. */
   read(): Promise<void> {
     const reading = this.#read();
     // On failure, free the I/O buffer now: a slow client may delay `release` for a long time.

@@ -121,7 +121,7 @@ export class BucketKeys {
     return key;
   }
 
-  /** Updates a bucket's encryption keys by compare-and-swap, so that no new key is overwritten. */
+  /** Updates a bucket's encryption keys by compare-and-swap: losing a key would lose its data. */
   async #change(bucket: BucketRecord, change: Change): Promise<readonly BucketKey[]> {
     const target = { name: bucket.name, bucketId: bucket.bucketId, configuration: 'bucket-keys' };
     const tryOnce = async (): Promise<readonly BucketKey[]> => {

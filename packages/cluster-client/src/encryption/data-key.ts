@@ -54,7 +54,7 @@ export class DataKey {
     );
   }
 
-  /** Returns the ETag: the MD5, encrypted with `etagKey` if there is one. */
+  /** Returns the ETag: the MD5, encrypted if there is an `etagKey`. Replication can decrypt it. */
   etagOf(md5: string): string {
     const { etagKey } = this;
     return etagKey === null

@@ -5,9 +5,9 @@ import { WATCH_AGE_MAX_MS } from '../view/cluster-view';
 import type { ClusterView } from '../view/cluster-view';
 import type { RootKey } from './root-key';
 
-/** How often a node that lacks a root encryption key logs that and reports it to the cluster. */
+/** How often a node that lacks a root key logs that and reports it to the cluster. */
 export const ROOT_KEY_REPORT_MS = 20_000;
-/** First interval of polling whether this node has the cluster's root keys. It then doubles. */
+/** First interval of the root key check. Short: until a key is recorded, gateways may disagree. */
 const FIRST_CHECK_MS = 20;
 
 interface WatchOptions {

@@ -23,7 +23,7 @@ export class GroupOutages {
     this.#outages.delete(group);
   }
 
-  /** Decides what a request does when none of the Raft group's known replicas responds. */
+  /** Decides what a request does after it found no leader among the Raft group's known replicas. */
   nextStep(group: string, nowMs: number): 'wait' | 'ask-all' | 'fail' {
     const outage = this.#outages.get(group);
     if (outage === undefined || nowMs - outage.metMs > OUTAGE_TTL_MS) return 'wait';

@@ -48,7 +48,7 @@ export class HistoryFile {
     }
   }
 
-  /** Reads the Raft log position stored in this file. Rejects if it exists but is unreadable. */
+  /** Like `read`, but asynchronous, for a disk that may hang. Rejects if the file is unreadable. */
   async load(): Promise<History> {
     const content = await this.#options.files.readFile(this.#path).catch(nullIfMissing);
     return (this.durable = this.#parse(content?.toString() ?? ''));

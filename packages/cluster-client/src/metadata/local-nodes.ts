@@ -31,7 +31,7 @@ export class LocalNodes {
   readonly unresponsivePeers = new UnresponsivePeers();
   readonly seen = new SeenHistory();
   readonly watch = new SharedWatch();
-  /** Called when a metadata node finds that its data was replaced by an older copy. */
+  /** Called when a metadata node finds its data stale, for example restored from an old copy. */
   onStale: (staleness: Staleness) => void = () => undefined;
   /** Called each time a Raft stream to that address breaks or cannot be opened. */
   onUnreachable: (address: HostPort) => void = () => undefined;

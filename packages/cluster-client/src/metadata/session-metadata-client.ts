@@ -269,7 +269,7 @@ export class SessionMetadataClient implements MetadataClient {
     return (await this.#queryAll({ kind: 'status' }, options, only)) as MetadataStatus[];
   };
 
-  /** Returns the status of these metadata nodes, without contacting any others. */
+  /** Returns the status of only these metadata nodes, which avoids a full mesh of connections. */
   async statusOf(nodeIds: readonly string[]): Promise<readonly MetadataStatus[]> {
     return (await this.#queryAll({ kind: 'status' }, undefined, nodeIds)) as MetadataStatus[];
   }
@@ -498,7 +498,7 @@ export class SessionMetadataClient implements MetadataClient {
     return 'hop';
   }
 
-  /** The nodes to try: the Raft group's known hosts or, after repeated failures, all nodes. */
+  /** The nodes to try: the Raft group's known hosts, and later all nodes, in case it has moved. */
   #candidates(group: string, { rounds }: Attempts): readonly string[] {
     if (rounds < ROUNDS_AMONG_HOSTS) return this.#sessions.hostsOf(group);
     return this.#sessions.byNode().map(([nodeId]) => nodeId);

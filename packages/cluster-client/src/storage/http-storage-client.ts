@@ -349,7 +349,7 @@ class HttpStorageClient implements StorageClient, ShardSumReader {
       if (pool.unusedSinceMs() < nowMs - POOL_UNUSED_MAX_MS) this.#pools.delete(key);
     }
     if ([...this.#pools.values()].some(({ isBusy }) => isBusy)) this.#scheduleSweep();
-    // No request is in flight, so checking for timeouts once a second is enough.
+    // When idle, check timeouts only once a second: no new request can time out sooner.
     else if (this.#pools.size > 0) this.#scheduleSweep(untilBeatMs(this.#options.clock));
   }
 }

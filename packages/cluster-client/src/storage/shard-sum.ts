@@ -36,7 +36,7 @@ export interface ShardSumRequest {
   readonly terms: readonly ShardSumTerm[];
 }
 
-/** Most bytes per shard in one request for a linear combination of shards, used in rebuilds. */
+/** Most bytes per shard in one `GET /sums/…` request: the node buffers this much of each shard. */
 export const SUM_RANGE_BYTES_MAX = 1024 * 1024;
 const TERMS_MAX = 31;
 const SHARD_INDEX_MAX = 31;

@@ -165,9 +165,7 @@ export class HttpShardWriter implements ShardWriter {
     this.#settle?.resolve();
   }
 
-  /**
-   * Fails the shard and closes the connection, which cannot be reused after an incomplete request.
-   */
+  /** Fails the shard and closes the connection, which an incomplete request leaves unusable. */
   #fail(error: StoreError): void {
     if (this.#failure !== null || this.#isDone) return;
     this.#failure = error;

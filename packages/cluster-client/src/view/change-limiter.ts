@@ -52,8 +52,8 @@ export class ChangeLimiter {
   }
 
   /**
-   * Runs a command that rewrites a bucket's record, waiting for the rate limit if necessary. It is
-   * charged by the record's size, measured after the wait because the record may grow meanwhile.
+   * Runs a command that rewrites a bucket's record, within the rate limit. It is charged by the
+   * record's size when its turn comes, because commands queued before it may enlarge the record.
    *
    * @param addedBytes by how much the command can make the record grow
    * @throws StoreError OVERLOADED

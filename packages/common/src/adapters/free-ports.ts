@@ -5,7 +5,10 @@ import type { Random } from '../random';
 import { StoreError } from '../store-error';
 import { listenOn } from './system-network';
 
-/** The lowest port to try. It is not a round number, because other servers tend to use those. */
+/**
+ * The searched ports lie below Linux's ephemeral range, so outgoing connections cannot take them.
+ * They do not start at a round number, because other servers tend to use those.
+ */
 const PORT_MIN = 10_037;
 const BLOCK_PORTS = 100;
 const BLOCKS = 220;

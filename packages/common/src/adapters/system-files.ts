@@ -5,7 +5,6 @@ import type { FileStats, FileSystem, OpenFile, OpenMode } from '../files/file-sy
 import { DIRECT_ALIGNMENT_BYTES, isSystemError } from '../files/file-system';
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_WRONLY } = fs.constants;
-/** The flag for direct I/O; undefined on systems without it. */
 const { O_DIRECT } = fs.constants as { readonly O_DIRECT?: number };
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,

@@ -9,7 +9,7 @@ import { isResourceExhaustion } from '../process/resource-exhaustion';
 import { createLogger } from './pino-logger';
 import { descriptorLimit, usableMachine } from './usable-machine';
 
-/** How many more files the process must be able to open for `hasSpareDescriptors` to be true. */
+/** Free file descriptors needed to reopen a disk, or the stores of a small metadata node. */
 const SPARE_DESCRIPTORS = 32;
 /**
  * How often the delay of the event loop is sampled. Each sample wakes the process: at the default
@@ -50,9 +50,8 @@ function hasSpareDescriptors(): boolean {
 }
 
 /**
- * Adds the metrics that every process has: CPU, memory, garbage collection and event loop lag. The
- * `nodejs_eventloop_lag_*` values include the sampling timer's own interval, so subtract {@link
- * EVENT_LOOP_SAMPLE_MS} to get the true lag.
+ * Adds the metrics that every process has: CPU, memory, garbage collection and event loop lag.
+ * Subtract {@link EVENT_LOOP_SAMPLE_MS} from `nodejs_eventloop_lag_*` to get the true lag.
  */
 function collectProcessMetrics(registry: Registry): void {
   collectDefaultMetrics({

@@ -44,7 +44,6 @@ export interface FileSystem {
   link(from: string, to: string): Promise<void>;
   linkSync(from: string, to: string): void;
   unlink(path: string): Promise<void>;
-  /** Removes an empty directory, or fails with ENOTEMPTY. */
   rmdir(path: string): Promise<void>;
   rm(path: string, options?: RmOptions): Promise<void>;
   rmSync(path: string, options?: RmOptions): void;

@@ -55,7 +55,7 @@ export class Exchange {
   #isBodySent = false;
   #hasResponseBegun = false;
   #stopSource: ((reason: Error) => void) | null = null;
-  /** When the timeout began to run. Null while it is paused to wait for our own request body. */
+  /** When the timeout began to run. Null while it is paused for our own source or sink. */
   #sinceMs: number | null;
   #cancelTimer: () => void;
 

@@ -34,7 +34,6 @@ export class FairShareQuota {
     this.#capacity = capacity;
   }
 
-  /** What all accounts hold together. */
   get used(): number {
     return this.#held.total;
   }

@@ -19,7 +19,10 @@ export function preAuthLimit(port: 'control' | 'shards', descriptors: number): n
  */
 export class PreAuthConnections {
   readonly #queue: PreAuthQueue;
-  /** Callbacks that stop counting a connection, by its local and remote address and port. */
+  /**
+   * Callbacks that stop counting a connection. Keyed by its endpoints, because Node does not link a
+   * TLS socket to its TCP socket.
+   */
   readonly #releases = new Map<string, () => void>();
 
   constructor(limit: number, clock: Clock) {

@@ -56,7 +56,7 @@ export class ThreadScheduler {
   /** Callers of `step` that hit its limit per event loop iteration, and await the next one. */
   readonly #stepQueue = new Map<Flow, (() => void)[]>();
   readonly #paused = new Set<Flow>();
-  /** The CPU time that each account's background tasks have used since they were last paused. */
+  /** Each account's background CPU time since its last pause. Bounded by the number of accounts. */
   readonly #backgroundMs = new Map<Flow, number>();
   /** The number of callers in the run queue that are not being throttled. */
   #runnableCount = 0;
@@ -82,10 +82,7 @@ export class ThreadScheduler {
     return this.#paused.has(flow) || this.#isRoundLong() ? this.yield(flow) : undefined;
   }
 
-  /**
-   * Admits one small unit of work, such as a body chunk. Each `flow` (an account or request) gets
-   * `STEPS_PER_ROUND_MAX` per event loop iteration. Returns a promise only if the caller must wait.
-   */
+  /** Admits a small task, such as a body chunk. Returns a promise only if `flow` must wait (T5). */
   step(flow: Flow): Promise<void> | undefined {
     const { steps } = this.#currentRound();
     if ((steps.get(flow) ?? 0) >= STEPS_PER_ROUND_MAX)

@@ -3,7 +3,6 @@ import { StoreError } from '../store-error';
 
 /** A token bucket's burst capacity, expressed as the time in which it fills. */
 const BURST_MS = 1_000;
-/** How many callers may wait at one `RateLimiter`. */
 const WAITING_MAX = 1_024;
 
 /**
@@ -40,7 +39,6 @@ export class TokenBucket {
   }
 }
 
-/** What a piece of work takes from a {@link RateLimiter}. */
 interface IoCost {
   readonly bytes: number;
   readonly operations?: number;

@@ -10,7 +10,7 @@ import type { Process } from './process';
  * and discarded. Rebuilding it is slow, so a few kills in a row must not trigger that.
  */
 export const CRASHES_MAX = 5;
-/** Uptime after which a startup counts as successful, which resets the crash count. */
+/** Uptime that resets the crash count. A corrupt LevelDB crashes the process sooner than this. */
 export const STABLE_MS = 30_000;
 
 export interface CrashLoopDetectorOptions {
@@ -75,7 +75,7 @@ export class CrashLoopDetector {
     await this.end();
   }
 
-  /** Ends crash tracking for this run, and resets the crash count. Idempotent; never rejects. */
+  /** Resets the crash count without blocking the event loop. Idempotent; never rejects. */
   async end(): Promise<void> {
     this.#cancel?.();
     await this.#options.files

@@ -14,7 +14,6 @@ export interface Process {
   readonly pid: number;
   /** A monotonic clock on which all processes of the machine agree. */
   readonly machineClock: Pick<Clock, 'monotonicMs'>;
-  /** True when a process with this id exists on the machine. */
   isRunning(pid: number): boolean;
   /** The size of the machine, or the limits of the container. */
   usableMachine(): Machine;

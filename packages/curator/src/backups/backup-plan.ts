@@ -17,7 +17,7 @@ interface Circumstances {
   readonly nowMs: number;
   /** When this curator became the leader. */
   readonly sinceMs: number;
-  /** Fingerprints of the master encryption keys that the cluster currently needs. */
+  /** Fingerprints of the root keys that the cluster currently needs. */
   readonly rootKeys: readonly string[];
 }
 
@@ -85,7 +85,7 @@ export function retainedBackups(
   });
 }
 
-/** When the backup was taken, on the cluster's monotonic clock if recorded, else in wall time. */
+/** When the backup was taken, in cluster uptime if that was recorded, else in wall time. */
 export function elapsedMsOf({ elapsedMs, asOfMs }: BackupEntry): number {
   return elapsedMs ?? asOfMs;
 }

@@ -16,7 +16,7 @@ import { isDeletionHeld } from '@azimuth/runtime';
 import type { CuratorContext } from '../curator-context';
 import { elapsedMsOf, markSuspectDates } from './backup-plan';
 
-/** The size of the data retained for backups is republished only if it changes by this fraction. */
+/** Smallest relative change of `keptBytes` to save, since each save is sent to all gateways. */
 const NOTABLE_SHARE = 0.05;
 
 /**
@@ -30,7 +30,7 @@ export async function watchBackups(context: CuratorContext, sinceMs: number): Pr
   const catalog = new BackupCatalog(context);
   const { current } = catalog;
   // Flag future-dated backups: their age is unknown, so garbage collection must assume that they
-  // need every shard. This job sets the flag because operators cannot pause this job.
+  // need every shard. It is done here because operators cannot pause this job.
   if (!isDeepStrictEqual(markSuspectDates(current, context.leaderNowMs()), current))
     await catalog.change((each) => markSuspectDates(each, context.leaderNowMs()));
   const { keptBytes } = holds;

@@ -49,8 +49,8 @@ async function collectGroup(
     const due = await ages.due(context, indexGroup, entries);
     const isInBackup = context.holds.blobTest();
     const held = new Set(due.filter(({ blob, createdMs }) => isInBackup(blob.blobId, createdMs)));
-    // Skip blobs that a backup needs (`held`). The lead curator also deletes blobs assigned to
-    // other curators: its cursor moves past them, so they would leak if their own curator exited.
+    // The leader keeps other curators' entries in `free`, although `collectPage` skips them. That
+    // stops its cursor before them, so they do not leak if their own curator exits.
     const free = due.filter(
       (entry) => !held.has(entry) && (context.share.isLeader || isOurs(context, entry)),
     );

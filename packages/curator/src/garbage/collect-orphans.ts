@@ -140,10 +140,7 @@ export async function collectOrphans(
   return deleted;
 }
 
-/**
- * Returns the blobs that a majority of metadata replicas report as unreferenced, and none as
- * referenced.
- */
+/** Returns the blobs that no metadata replica reports as referenced, if a majority confirms it. */
 export async function withWitnesses(
   context: CuratorContext,
   suspected: readonly ListedBlob[],

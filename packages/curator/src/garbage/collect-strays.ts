@@ -201,7 +201,8 @@ async function collectPage(
       });
   });
   for (const { blobId, shardIndex } of strays) {
-    // Stop deleting if the placement group has changed: it may have moved back to this disk.
+    // The shards were verified only for the placement in `group`. If that has changed, a shard slot
+    // may have moved back to this disk, which then needs its shards again.
     if (!isCurrent(context, group)) return;
     await deleteStray(context, diskId, blobId, shardIndex);
   }

@@ -27,7 +27,7 @@ export class OldBodies {
   /** By index group, when the search for objects to move to disks starts over from the oldest. */
   readonly #rewindMs = new Map<string, number>();
 
-  /** Moves the oldest inline objects from the metadata to disks. The next run retries failures. */
+  /** Moves the oldest inline objects to the disks. A failed index group waits for the next run. */
   async move(context: CuratorContext): Promise<void> {
     const failed = new Set<string>();
     let round = 0;

@@ -54,7 +54,7 @@ export async function transitionCopy(
   if (body.blobs.every(isInPlace)) return null;
   const options = { ...placement, signal };
   if (encryption === undefined) return rewriteBody(dataPath, body, options);
-  // Changing the compression needs the plaintext, and the curator may decrypt only SSE-S3.
+  // Changing the compression needs the plaintext. Only SSE-S3 decrypts without a tenant's key.
   if (encryption.mode === 'SSE-S3' && (isCompressed || hasPackedStream)) {
     return rewriteBody(
       (await keys.open({ bucket, key }, encryption)).over(dataPath),

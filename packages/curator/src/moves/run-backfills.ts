@@ -8,7 +8,7 @@ import { ownsGroup } from '../curator-context';
 import type { CuratorContext } from '../curator-context';
 import { backfillGroup, groupsToBackfill, hasFailed } from './backfill';
 
-/** Maximum concurrent backfills: enough for all placement groups of a failed disk. */
+/** Most concurrent backfills. Urgent ones get half: enough for all slots of one failed disk. */
 export const BACKFILL_CONCURRENCY = 160;
 /** Maximum concurrent non-urgent backfills. Their data passes through the curator's memory. */
 const COPIES_IN_PARALLEL = 8;

@@ -6,7 +6,6 @@ import { IndexOutage } from './index-outage';
 
 const LEVELS_MAX = 32;
 
-/** Totals of the pending work found in the repair queues. */
 export class RepairBacklog {
   shards = 0;
   bytes = 0;
@@ -133,8 +132,7 @@ export class RepairProgress {
       return;
     }
     this.#verification = {
-      // Our clock may lag. A run dated before `requestedMs` would leave the request looking
-      // unserved.
+      // Our clock may lag, and a run dated before `requestedMs` would not serve the request.
       startedMs: Math.max(nowMs, requestedMs),
       finishedMs: null,
       groupsTotal: groups,

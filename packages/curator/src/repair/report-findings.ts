@@ -10,7 +10,7 @@ import { shardKey } from '../shards/stray-shards';
 import type { ShardFinding } from '../storage-control';
 
 const FINDINGS_MAX = 500;
-/** Maximum age of a storage node's heartbeat for its count of corrupt shards to be trusted. */
+/** Maximum age of a trusted storage heartbeat. An older one may be a deposed leader's copy. */
 const HEARTBEAT_AGE_MS_MAX = 3_000;
 
 /**

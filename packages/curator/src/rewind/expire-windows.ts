@@ -71,7 +71,7 @@ async function expireBucket(
   bucketId: string,
 ): Promise<boolean> {
   const { metadata, throttle, signal } = context;
-  // Fetch how long the bucket keeps deleted versions from the leader: a cached value may be stale.
+  // Reread how long the bucket keeps deleted versions: it may have changed since `expireIn` did.
   const [windowMs] = await metadata.queryRoot(
     'GetRecoveryWindows',
     { bucketIds: [bucketId] },

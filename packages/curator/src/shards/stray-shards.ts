@@ -20,7 +20,6 @@ export interface DiskPage {
   readonly page: readonly ListedBlob[];
 }
 
-/** What is known about a batch of shards that were found on a disk where they do not belong. */
 export interface StrayPage {
   readonly resolved: ReadonlyMap<string, Resolution>;
   /** By `shardKey`, the result of verifying each shard on the disk where it belongs. */
@@ -43,7 +42,7 @@ export async function restoreMisplacedShards(
   return { resolved, slotVerdicts };
 }
 
-/** Checks if each shard is intact on its assigned disk, by `shardKey`. Skips unreadable disks. */
+/** Verifies shards on their assigned disks, by `shardKey`. `unknown` or no entry proves nothing. */
 async function verifyOnSlotDisks(
   context: CuratorContext,
   group: PlacementGroup,

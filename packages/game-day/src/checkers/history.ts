@@ -55,8 +55,7 @@ export class Registers<State, Input, Output> {
 
   /**
    * Checks each object twice: by replaying its operations in Raft log order, and by a
-   * linearizability search. Returns the names of the objects for which both checks were
-   * inconclusive.
+   * linearizability search. Returns the names of those for which both were inconclusive.
    */
   check(violations: string[]): string[] {
     const undecided: string[] = [];

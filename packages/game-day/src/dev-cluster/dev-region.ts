@@ -54,7 +54,7 @@ import type { TcpProxy } from './tcp-proxy';
 
 const STOP_TIMEOUT_MS = 8_000;
 const PORTS_PER_NODE = Object.keys(PORT_OFFSETS).length;
-/** Nodes per port range. Together they may need at most 99 ports, the limit of `findFreePorts`. */
+/** Nodes per range of consecutive ports. `findFreePorts` finds at most 99 without a gap. */
 const NODES_PER_BLOCK = 12;
 
 export interface DevRegionOptions extends Pick<

@@ -19,7 +19,6 @@ export class IgnoredHeaders {
     this.#clock = clock;
   }
 
-  /** Logs an unknown request header once per name, with a rate limit for each account. */
   note(name: string, accountId: string): void {
     const header = name.slice(0, NAME_LENGTH_MAX);
     if (this.#names.has(header)) return;

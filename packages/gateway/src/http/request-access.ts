@@ -125,8 +125,8 @@ function requireAccess(
 }
 
 /**
- * For operations whose body names the object keys: rejects an anonymous caller before the body is
- * parsed, if access would be denied whatever the keys are. Each key is still authorized later.
+ * For operations whose permissions depend on the body: rejects an anonymous caller before it is
+ * parsed, if no body could be allowed. The handler still authorizes what the body asks for.
  */
 async function requirePossibleAccess(
   { operation, head, principal, facts }: AccessAttempt,

@@ -1,6 +1,6 @@
 import type { Clock } from '@azimuth/common';
 
-/** Most requests that are delayed to start as one batch, which improves CPU cache locality. */
+/** Most requests that start as one batch. A larger batch would delay load shedding. */
 export const BATCH_REQUESTS_MAX = 32;
 
 interface Batch {

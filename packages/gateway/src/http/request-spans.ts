@@ -15,7 +15,7 @@ export class RequestSpans {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** Records the time since the request began as its `admission` span. */
+  /** Records the time so far (access checks and queueing) as the `admission` span. */
   admit(): void {
     addTo(this.durations, 'admission', this.#clock.monotonicMs() - this.#startedMs);
   }

@@ -131,7 +131,6 @@ export async function startGatewayServer(handler: RequestHandler, options: Serve
 
   return {
     port,
-    /** True from the first call of `beginDrain` or `close`. */
     get isDraining() {
       return isDraining;
     },

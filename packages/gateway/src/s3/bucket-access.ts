@@ -106,7 +106,7 @@ export async function requireObject(
   );
 }
 
-/** Like `requireObject`, but first rejects client writes on a stale gateway or standby region. */
+/** Like `requireObject`, but first rejects writes on a stale gateway or in a passive region. */
 export async function requireWritableObject(
   request: S3Request,
   context: OperationContext,

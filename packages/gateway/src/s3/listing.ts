@@ -19,9 +19,7 @@ export function parseListingParameters(query: Query, limitName: 'max-keys' | 'ma
     delimiter: query.get('delimiter') ?? '',
     /** Maximum number of keys and common prefixes together; at most PAGE_LENGTH_MAX. */
     limit: parseLimit(query, limitName),
-    /** `url` if the client requested URL-encoded keys. */
     encodingType,
-    /** Encodes a key according to the request's `encoding-type`. */
     encode: encodingType === 'url' ? encodeKey : (key: string) => key,
   };
 }

@@ -37,7 +37,7 @@ export interface Operation {
   readonly isStreamed?: true;
   /** The response streams until the client disconnects. See `http/limits/listeners.ts`. */
   readonly isEndless?: true;
-  /** Set if the operation accepts `x-amz-azimuth-replica`, which marks replication requests. */
+  /** Set if it accepts the replication header `x-amz-azimuth-replica`. All others reject it. */
   readonly takesReplicas?: true;
   /** What is supported, if only part of the operation is. Shown in docs/s3-compatibility.md. */
   readonly limitation?: string;

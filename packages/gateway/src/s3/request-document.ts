@@ -33,6 +33,7 @@ export async function readDocument(
   await request.body.source.readInto((chunk) => {
     sizeBytes += chunk.byteLength;
     if (sizeBytes > bytesMax) throw tooLong(bytesMax);
+    // Copy the chunk, because the source may reuse its memory.
     chunks.push(Buffer.from(chunk));
     return undefined;
   });

@@ -21,7 +21,7 @@ export interface AccessTarget {
   readonly isUnknown?: boolean;
   /** ARN of the resource, for actions of other services than S3. */
   readonly arn?: string;
-  /** Set if the target is a KMS key. Even its owner needs the key policy or a grant to use it. */
+  /** Set for a KMS key. Even its owner needs permission from the key policy or a grant. */
   readonly kmsKey?: {
     readonly accountId: string;
     readonly policy: string;
@@ -52,7 +52,6 @@ export interface SignatureFacts {
   /** The signature algorithm: `AWS4-HMAC-SHA256` or `AWS`. */
   readonly version: string;
   readonly type: 'REST-HEADER' | 'REST-QUERY-STRING' | 'POST';
-  /** Milliseconds since the request was signed. */
   readonly ageMs: number;
   readonly contentSha256: string;
 }

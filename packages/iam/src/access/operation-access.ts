@@ -32,7 +32,7 @@ interface OperationAccess {
   readonly requiredAtTime?: readonly RequiredAccess[];
   /** Additional permissions that the headers make necessary. */
   readonly extra?: ((request: RequestDetail) => readonly RequiredAccess[]) | undefined;
-  /** Further IAM actions that the caller may need, depending on the request body. */
+  /** IAM actions that the handler must authorize itself, once it has read the body. */
   readonly actionsOfBody?: readonly string[];
   /** True if policy conditions can test the object tags in the request's headers. */
   readonly isTagged?: boolean;

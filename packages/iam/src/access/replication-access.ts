@@ -49,7 +49,10 @@ export function replicationKeyGuard({ clusterId, region, view, clock }: Sources)
   };
 }
 
-/** Chooses the identity for new replication rules: the role `arn` if it exists, else the caller. */
+/**
+ * Chooses the identity for new replication rules: the role `arn` if it exists, else the caller. An
+ * anonymous caller becomes the root of a nonexistent account, and so gets no access.
+ */
 export function chooseReplicator(
   arn: string,
   caller: Principal,

@@ -123,7 +123,7 @@ export class ReadThrough implements ImportSource {
     if (!isMissing) return;
     const outcome = await this.#sync(at, waitMs);
     if (here !== null || outcome === null) return;
-    // Fail the client's request if the source's version with id `null` could not be imported.
+    // Fail the client's write if the source's `null` version was not copied, or it would be lost.
     const isListed = outcome.view.there.some((entry) => entry.versionId === 'null');
     if (outcome.rejectedIds.includes('null') || (isPlainKey(at.key) && !isListed))
       unavailable(new SourceError('the object cannot be copied from the source'));
@@ -173,8 +173,7 @@ export class ReadThrough implements ImportSource {
   ): Promise<Result> {
     const { clock, view } = this.#context;
     // `isDeletionHeld` means that the metadata was just restored to an older state. That may have
-    // revived a finished import, whose source store is now stale, so prefer `fallback` to reading
-    // it.
+    // revived a finished import, whose source store is now stale, so prefer `fallback`.
     if (fallback !== undefined && isDeletionHeld(view)) return fallback;
     let link: SourceLink | undefined;
     try {
@@ -193,7 +192,7 @@ export class ReadThrough implements ImportSource {
     }
   }
 
-  /** After a failed request, tests whether the whole import source is down, and records it. */
+  /** Marks the source as down if a probe fails. One tenant's bad object must not cause that. */
   async #probe({ source }: SourceLink): Promise<void> {
     if (this.#isProbing) return;
     this.#isProbing = true;

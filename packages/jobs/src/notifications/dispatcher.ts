@@ -5,7 +5,7 @@ import type { Logger } from '@azimuth/common';
 import { DETAILED_CONSUMER, isListenerConsumer } from '@azimuth/records';
 import type { EventLogSummary, VersionEvent } from '@azimuth/records';
 
-/** Most concurrent event deliveries from one account to one notification target. */
+/** Most concurrent event log readers per account and target. Each delivers one batch. */
 const READERS_OF_ACCOUNT_MAX = 8;
 const READERS_OF_TARGET_MAX = 32;
 /** Paces full scans for undelivered events: mean subscriptions checked per dispatch round. */
@@ -87,7 +87,8 @@ export class Dispatcher {
   }
 
   /**
-   * Starts background readers for the bucket event logs that have undelivered events.
+   * Starts background readers for the bucket event logs that have undelivered events. Most rounds
+   * fetch only logs that can get a reader, so idle or stuck subscriptions cost almost nothing.
    *
    * @param owns true for the index groups of this process
    */
@@ -231,7 +232,7 @@ export class Dispatcher {
     const cursor = await log.open(group, { signal });
     const waiting = cursor.end - cursor.position;
     const { events, isGap } = await cursor.read({ signal });
-    // Reload the subscription's filters. If they just changed, the old ones could drop events.
+    // Reload the subscription after the read: stale filters could drop events that new ones want.
     const subscription = this.#present(started);
     if (subscription === undefined || subscription.isBlocked) return;
     if (isGap) subscription.onGap();

@@ -38,8 +38,8 @@ const NAMES_BY_OPERATION: Readonly<Partial<Record<VersionEventKind, Record<strin
   'absent-key-deleted': { DeleteObjects: 'ObjectRemoved:Delete' },
 };
 /**
- * S3 operations that record their name with each change, because the notification's event name
- *    depends on it. DeleteObjects is left out to save space: it makes up to 1,000 changes.
+ * Operations that record their name with each change, because the notification's event name depends
+ * on it. DeleteObjects is left out to save space: it makes up to 1,000 changes.
  */
 const NAMING_OPERATIONS: ReadonlySet<string> = new Set(
   Object.values(NAMES_BY_OPERATION)

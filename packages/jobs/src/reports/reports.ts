@@ -216,7 +216,7 @@ export class Reports {
 }
 
 function ownershipOf({ context, logger, nodeId }: ReportContext): JobOwnership {
-  // Writing reports and decrypting notification URLs need the cluster's master encryption keys.
+  // Writing reports and decrypting notification URLs need the cluster's root keys.
   const isFit = (): boolean => context.keys.kms.keyring.rootKey.isComplete;
   const leader = { holder: `${nodeId}/${context.random.bytes(4).toString('hex')}`, isFit };
   const member = { holder: nodeId, isFit };

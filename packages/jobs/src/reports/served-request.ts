@@ -27,7 +27,7 @@ export interface ServedRequest {
 
 const SECRET_PARAMETER = /(?:signature|token|customer-key)$/i;
 
-/** Hides the parameters with which a reader of logs could repeat a request or decrypt an object. */
+/** Hides parameters with which a log reader could repeat a request or decrypt an object. */
 export function withoutSecrets(url: string): string {
   const [path = '', query] = url.split(/\?(.*)/s);
   if (query === undefined) return url;

@@ -42,7 +42,7 @@ const HOLD_DOWN_MAX_MS = 60_000;
 const RESTARTS_FORGIVEN = 1;
 /** A failed probe is evidence of a dead node for this long: enough to outlast a Raft election. */
 const PROBE_VALID_MS = 1_500;
-/** A node with this many recent outages is marked down only when its heartbeats time out. */
+/** A node with this many recent outages is no longer marked down for a failed probe (C5). */
 const QUICK_DOWNS_MAX = 2;
 /** A write must survive the loss of a zone, so it needs writable disks in this many zones. */
 const WRITE_ZONES_MIN = 2;

@@ -20,7 +20,6 @@ export function isStopping(sighting: NodeSighting | null): boolean {
   return sighting?.heartbeat.isStopping === true;
 }
 
-/** Maximum number of nodes whose heartbeats are tracked. */
 const SIGHTINGS_MAX = 10_000;
 
 /** A node's flap count resets after it has not been marked down for this long. */

@@ -35,8 +35,7 @@ export class Planner {
     } catch (error) {
       if (this.#running !== running) throw new StoreError('NOT_LEADER', {}, error);
       this.stop();
-      // Fall back to planning on the main thread. That may stall Raft, but without new placement
-      // groups, writes could stop.
+      // Plan on the main thread. It may stall Raft, but without a plan, all writes could stop.
       this.#logger.error({ error }, 'the thread of the planner failed; planning without it');
       return planPlacement(map, facts);
     }

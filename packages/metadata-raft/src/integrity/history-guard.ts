@@ -18,10 +18,7 @@ import type { GroupVote } from './vote-plan';
 const ROUND_MS = 1_000;
 /** One-second rounds between polls of the peers' log indexes, which reveal a later rollback. */
 const ROUNDS_PER_HANDSHAKE = 5;
-/**
- * Scales the interval between peer handshakes with cluster size: it is multiplied by `ceil(members
- * / NODES_PER_HANDSHAKE)`.
- */
+/** The handshake interval is multiplied by `ceil(members / NODES_PER_HANDSHAKE)`. */
 const NODES_PER_HANDSHAKE = 5;
 /** One-second rounds between peer handshakes when idle. Many, as each opens a TLS connection. */
 const QUIESCED_ROUNDS_PER_HANDSHAKE = 600;
@@ -155,7 +152,7 @@ export class HistoryGuard {
     return this.#fences.has('older-than-disks');
   }
 
-  /** True once peers confirm that our metadata is no old copy, unless found stale or diverged. */
+  /** False while this node is fenced, or has yet to ask its peers whether it was rolled back. */
   get isTrusted(): boolean {
     return !this.isFenced && this.#historyAtStart === null;
   }
@@ -252,7 +249,7 @@ export class HistoryGuard {
       const reason = `the cluster ${clusterId} has the same secret, and expects one of its servers here`;
       this.#fence({ reason, newer: null });
     } else {
-      // Another cluster claims this address. Ours has other members that rely on us, so only log.
+      // Another cluster claims this address. Only log: it must not stop our multi-server cluster.
       const hint = 'see "A server that lost its disks" in docs/operations/server.md';
       const message = 'another cluster with the same secret expects one of its servers here';
       this.#logOnce({ clusterId, hint }, message);
@@ -367,10 +364,9 @@ export class HistoryGuard {
   }
 
   /**
-   * Appends a no-op to the `root` Raft log if another Raft group has committed since the last
-   * no-op. Nodes compare only `root` logs to detect a disk restored from an old copy. Object writes
-   * go to other logs, so a copy that lacks only those would otherwise look current (H6). Never
-   * rejects.
+   * Appends a no-op to the `root` Raft log if another Raft group has committed since the last one.
+   * Nodes compare only `root` logs to detect a restored old copy. Object writes go to other logs,
+   * so a copy that lacks only those would otherwise look current (H6). Never rejects.
    */
   async #mark(): Promise<void> {
     const { root, logger, commitsElsewhere } = this.#options;

@@ -109,8 +109,8 @@ export function groupsToGuard(
 }
 
 /**
- * Returns `floor`: any log that reaches this position has all of `group`'s committed entries.
- *
+ * Returns `floor`, the log position that a leader of `group` must reach to have all committed
+ * entries, as far as the responding nodes can tell.
  * @param committed the newest entry that any node has ever reported as committed
  */
 export function floorOf(

@@ -9,7 +9,7 @@ import type { MetadataNodeEntry } from '@azimuth/records';
 import { hostsOf, isAtRest, isCaughtUp } from './group-view';
 import type { GroupView, MetadataPlanInput } from './group-view';
 
-/** A node takes a new replica only with this many times the replica's size in free space. */
+/** Free space needed per byte of a new replica, to allow for compactions and its next split. */
 const FREE_SPACE_FACTOR = 2;
 /** Ranks the nodes that could host a replica. Lower is better. */
 const RANK = { votes: 0, catchesUp: 1, stillVotes: 2, hasSpace: 3, isStuck: 4, hasNoSpace: 5 };

@@ -14,6 +14,7 @@ export interface KeepReplicasOptions extends Pick<SweepOptions, 'root' | 'indexe
   readonly client: Pick<MetadataAdministration, 'statusOf'>;
   /** False until it is ruled out that this node's metadata was restored from an old copy. */
   readonly isTrusted: () => boolean;
+  /** Stops the local replica at once, and then deletes it. It may decline to do so for now. */
   readonly dropReplica: (group: string) => Promise<void>;
 }
 

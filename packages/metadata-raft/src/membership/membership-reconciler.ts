@@ -57,7 +57,7 @@ export class MembershipReconciler {
   #steadySinceMs = 0;
   #splitWaitsFor: string | null = null;
   #unresponsiveSinceMs = new Map<string, number>();
-  /** The sum of the commit indexes of the Raft groups that have no replica on this node. */
+  /** Sums the commit indexes of Raft groups not on this node. Updated only on the root leader. */
   commitsElsewhere = 0;
 
   constructor(options: MembershipReconcilerOptions) {
@@ -212,8 +212,8 @@ export class MembershipReconciler {
       const incarnations = state.nodes.flatMap(({ incarnation }) => incarnation ?? []);
       await client.index(parent, 'SplitGroup', { split, incarnations }, options);
     }
-    // The result is unused: serving any read proves that a majority of the new index group's
-    // replicas have its state. Only then may the root group record the split.
+    // Record the split only once the new index group serves a read, which proves that a majority
+    // has its state. The read names the split, so an unrelated group of that name rejects it.
     await client.queryIndex(groupAfterSplit(child, split), 'CountOutbox', {}, options);
     await root.propose('RecordSplit', { split });
     return true;

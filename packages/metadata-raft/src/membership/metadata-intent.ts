@@ -43,7 +43,7 @@ export function planIntent(
 }
 
 /**
- * Refuses to remove a node that hosts a leaderless index group: Raft needs a leader for that.
+ * Refuses to remove an index-only host while one of its groups has no leader to move the replica.
  *
  * @param led the Raft groups whose leader responds now
  * @throws StoreError INVALID_ARGUMENT (`reason`)

@@ -2,7 +2,7 @@ import type { SpaceLevel, VolumeStatus } from '@azimuth/records';
 
 /** Window for measuring thread load. It is long enough to average out bursts of background work. */
 export const LOAD_SAMPLE_MS = 2_000;
-/** Cap on the small-object bytes that stay inline because the node is too busy to move them out. */
+/** Cap on small-object bytes that a busy node leaves inline. Each 32 MiB keeps a file open. */
 const DEFERRED_BYTES_MAX = 64 * 1024 ** 3;
 
 export interface BodyKeeper {
@@ -14,8 +14,8 @@ export interface BodyKeeper {
 }
 
 /**
- * Returns how many bytes of small objects a Raft group may store in its metadata before they move
- * to storage nodes: `wantedBytes`, or more if the node is too busy to move them and has space.
+ * Returns how many bytes of small objects a Raft group may keep inline: `wantedBytes`, or more on a
+ * busy node with free space, because moving an object to storage nodes costs more than its PUT.
  */
 export function keptBodyBytes(wantedBytes: number, node: BodyKeeper): number {
   if (!node.isBusy || node.spaceLevel !== 'ample') return wantedBytes;

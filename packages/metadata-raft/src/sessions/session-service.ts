@@ -59,7 +59,10 @@ const WATCH_MS_MAX = 10_000;
 const WATCH_GRID_MS = 2_000;
 /** Added to a long poll's timer, because if that fired early, the poll would have to repeat. */
 const TIMER_SLACK_MS = 5;
-/** How long a stopping storage node waits for all gateways to learn that it is stopping. */
+/**
+ * How long a stopping storage node waits for gateways to learn that it is stopping. Keep it short:
+ * the gateway on the same server stops too and never acknowledges, so the wait usually times out.
+ */
 const STOP_SETTLE_MS_MAX = 250;
 
 /** Commands whose response is delayed until the gateways have seen the change. */
@@ -271,7 +274,7 @@ export class SessionService {
         const asked = name === 'NextOldBodies' ? this.#deferMoves(endpoint, args as never) : args;
         const reading = queryIndex(commands.state, name as IndexQueryName, asked as never, split);
         // Await only if needed. Raft entries can be applied during an await, and then we cannot
-        // tell `onRead` which log index the result reflects.
+        // tell `onRead` which log index the result reflects. Backups need that index.
         const result: unknown = reading instanceof Promise ? await reading : reading;
         if (machine.visibleIndex === visibleIndex) onRead(visibleIndex);
         return result;

@@ -21,7 +21,6 @@ interface SnapshotPinsOptions {
 }
 
 interface PinHolder {
-  /** The backup's pinned snapshots, by Raft group. */
   readonly pins: Map<string, SnapshotPin>;
   cancelExpiry?: () => void;
 }

@@ -53,7 +53,7 @@ export class WatchResponses {
     watches: number,
   ): Promise<Buffer> {
     const costBytes = MESSAGE_BYTES + (map?.length ?? 0);
-    // Throttle only if the responses to all watchers add up to many bytes.
+    // Throttle only a large total: the timer would needlessly wake a small, idle cluster.
     if (watches * costBytes > TURN_BYTES)
       this.#clock.schedule(0, await this.#turn.acquire(changes.kind, costBytes));
     const result = { ...changes, ...fields, ...(map && { map: null }) };

@@ -8,9 +8,8 @@ export interface UsageAccess {
   readonly view: ClusterView;
 }
 
-/** A pending read of an account's usage, shared by concurrent callers. */
 interface Batch {
-  /** The buckets whose usage is summed, by bucket id. */
+  /** The buckets to sum, by id. Callers add their own, which the cluster view may still lack. */
   readonly buckets: Map<string, Pick<BucketRecord, 'bucketId'>>;
   nowMs: number;
   readonly usage: Promise<MeteredUsage>;

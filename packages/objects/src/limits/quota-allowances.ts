@@ -48,7 +48,7 @@ interface Parts extends UsageAccess {
 
 /** The quota that this process has reserved in bulk for its writes to one bucket. */
 interface Writer {
-  /** Identifies this process's quota reservation for the bucket. Each renewal reuses it. */
+  /** The quota reservation's id. Renewals reuse it, as each commit rewrites all reservations. */
   readonly id: string;
   readonly group: string;
   /** The amounts of quota that this process recently asked for. Its reservation is their sum. */
@@ -64,8 +64,7 @@ interface Writer {
  *
  * A1 An allowance is reserved before the usage is read, like the quota for a single write.
  * A2 It stays fully reserved for `RESERVATION_MS`. Usage is not read atomically across index
- *    groups, so after an early release, a quota check could see neither a write nor its
- *    reservation.
+ *    groups, so after an early release, a quota check could miss both a write and its reservation.
  * A3 So its writes count twice for a while. It is therefore granted only far below the quota.
  * A4 It is granted only once all index groups track the bucket's usage. Until then, each write
  *    reserves its own quota, which starts that tracking.

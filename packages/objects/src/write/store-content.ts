@@ -36,10 +36,7 @@ export interface ContentOptions {
   readonly signal: AbortSignal;
 }
 
-/**
- * Stored bytes that nothing references yet. Size, ETag and checksum are those of the original data,
- * before compression or encryption.
- */
+/** Stored bytes that nothing references yet. Size, ETag and checksum are the plaintext's. */
 export interface StoredContent {
   readonly data: CommittedData;
   readonly sizeBytes: number;

@@ -153,7 +153,6 @@ function forecastPlaced(
   };
 }
 
-/** Lower bound on the number of placement groups that the forecast assumes. */
 const GROUPS_MIN = 12;
 const HOURS_PER_YEAR = 365.25 * 24;
 const READ_FAILOVER_SECONDS = 5;
@@ -250,7 +249,6 @@ function forecastDurability(
     /** Probability that any object is lost within a year. */
     anyLossPerYear: -Math.expm1(-(byZone + groups * group.lossPerYear + objects * byRot)),
     groups,
-    /** The most frequent cause of a loss, and its share of all losses. */
     dominatingCause: first?.cause ?? null,
     dominatingShare: (first?.lossPerYear ?? 0) * object.meanYearsToLoss,
     causes,
@@ -302,7 +300,7 @@ function crossZoneTraffic(
     rebuild: foreign,
     /** Cross-zone bytes per rebuilt byte if each remote zone needed sends one combined shard. */
     rebuildWithPartialSums: zonesNeeded,
-    /** Expected cross-zone bytes per year to rebuild failed disks and nodes. */
+    /** Expected cross-zone bytes per year for rebuilds, if each zone sends one combined shard. */
     rebuildBytesPerYear: lostDisksPerYear * diskBytes * fill * zonesNeeded,
   };
 }

@@ -194,9 +194,8 @@ export class LogView {
   }
 
   /**
-   * Marks the entries from {@link takeUnstable} as durable up to `index`. Entries that were
-   * replaced during the write stay unstable, because the disk got the old ones
-   * (docs/raft-pitfalls.md, 12).
+   * Marks the entries from {@link takeUnstable} as durable up to `index`. Entries replaced during
+   * the write stay unstable, because the disk got the old ones (docs/raft-pitfalls.md, 12).
    */
   written(index: LogIndex): void {
     const to = Math.min(index, this.#writingTo);

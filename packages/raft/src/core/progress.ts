@@ -33,7 +33,7 @@ export class Progress {
   snapshotIndex: LogIndex = 0;
   /** Identifies the follower's attempt to rejoin after losing its disk; 0 if there is none. */
   rejoinNonce = 0;
-  /** After losing its disk, the follower counts in no quorum until this index is committed. */
+  /** After disk loss, the follower counts in no quorum until the others commit this index. */
   readmitIndex: LogIndex = 0;
   #isProbeSent = false;
   #inflight: Inflight[] = [];

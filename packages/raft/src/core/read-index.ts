@@ -7,10 +7,9 @@ import { broadcastHeartbeat, isCounted, sendHeartbeat } from './replication';
 export type ReadRefusal = 'not-leader' | 'overloaded';
 
 /**
- * Starts a ReadIndex round (Raft thesis, section 6.4) and returns its id. The read must see every
- * entry committed so far. A new leader's commit index may lag, but the no-op that starts its term
- * follows all those entries. So the read waits for both the commit index and that no-op (pitfall 2
- * in docs/raft-pitfalls.md).
+ * Starts a ReadIndex round (Raft thesis, 6.4) and returns its id. The read must see every entry
+ * committed so far. A new leader's commit index may lag, but the no-op that starts its term follows
+ * all those entries. So the read waits for both indexes (docs/raft-pitfalls.md, 2).
  */
 export function startRead(state: RaftState): number | ReadRefusal {
   if (state.role !== 'leader') return 'not-leader';

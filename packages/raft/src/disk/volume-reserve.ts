@@ -159,7 +159,7 @@ export class VolumeReserve {
     return this.#reserveBytes + this.#options.snapshotBytes();
   }
 
-  /** Free space kept for ongoing writes. With less, we release preallocated emergency space. */
+  /** Free space that writes need between polls. With less, the preallocated reserve shrinks. */
   get #workBytes(): number {
     return this.#reserveBytes / 2;
   }

@@ -36,8 +36,8 @@ export function firstWriteOf(
   { isKnownLog, entries }: { readonly isKnownLog: boolean; readonly entries: readonly Entry[] },
 ): GroupWrite {
   const { index, term, configuration } = snapshot ?? EMPTY;
-  // If this node's WAL may have been replaced since the split, keep the term and vote that it holds
-  // for the new group, so that the node cannot vote twice in one term.
+  // This node may have hosted the group before and dropped it, or have lost its disk. Keep the hard
+  // state that the WAL has for the group, so that the node cannot vote twice in one term.
   const before = isKnownLog ? INITIAL_HARD_STATE : log.hardState();
   const currentTerm = entries.at(-1)?.term ?? term;
   const hardState =

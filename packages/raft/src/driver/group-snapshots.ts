@@ -238,7 +238,7 @@ export class GroupSnapshots {
   /** Schedules the removal of log entries that the snapshot at `index` covers. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
-    // Keep some of the entries that the snapshot covers for lagging followers, but at most half.
+    // Keep at most half of the entries for lagging followers, or the log would keep growing.
     const trailing = Math.min(this.#host.trailingEntries, Math.floor((index - first) / 2));
     const wanted = cut === 'keep-trailing' ? index - trailing : index;
     const start = cut === 'keep-nothing' ? wanted : Math.min(wanted, this.#neededIndex());
@@ -291,7 +291,7 @@ export class GroupSnapshots {
         const file = files.get(fileId);
         if (file === undefined) throw new StoreError('NOT_FOUND', { fileId });
         const chunk = await this.#store.read(file, offset);
-        // Only sequential reads can be checked against the file's CRC, so return others unchecked.
+        // Check the CRC if reads are sequential, as the receiver cannot repair our corrupt file.
         if (offset > 0 && (sum.fileId !== fileId || sum.offset !== offset)) return chunk;
         const checksum = crc32c(chunk, offset === 0 ? 0 : sum.checksum);
         sum = { fileId, offset: offset + chunk.length, checksum };

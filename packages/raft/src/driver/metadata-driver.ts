@@ -98,7 +98,7 @@ export const COMPACTION_BYTES_MIN = 16 * 1024 * 1024;
 export const KEPT_LOG_BYTES = 1024 * 1024 * 1024;
 /** While a follower is catching up, the retained log may grow to this many times `keptLogBytes`. */
 const CATCH_UP_FACTOR = 8;
-/** Default Raft log size limit, as a multiple of the log growth between two snapshots. */
+/** Default Raft log limit, as a multiple of `compactionBytesMin`. It bounds startup replay. */
 const LOG_SNAPSHOTS_MAX = 6;
 const TRAILING_ENTRIES = 4096;
 
@@ -121,7 +121,7 @@ export class MetadataDriver implements TransportReceiver {
   readonly #floors = new Map<string, LogPosition>();
   /** Raft groups created or deleted on this node. Log replay must not create them again. */
   readonly #children = new Set<string>();
-  /** WAL writes, such as dropping a Raft group, that wait to run between the regular appends. */
+  /** Queued WAL writes, such as dropping a Raft group: the WAL takes one write at a time. */
   readonly #sideWrites: (() => Promise<void>)[] = [];
   #storage: Wal | null = null;
   #state: 'new' | 'running' | 'failed' | 'closed' = 'new';
@@ -236,7 +236,6 @@ export class MetadataDriver implements TransportReceiver {
     const recovery = new GroupRecovery(this.#options, wal);
     const { openSnapshotDisk, random, children } = this.#options;
     const marked = await groupsToRebuild(disk);
-    // Open the initial Raft groups, and every other group that has records in the WAL.
     for (const name of new Set([...(children?.initial ?? []), ...wal.groups()])) {
       if (this.#groups.has(name) || wal.isDropped(name)) continue;
       const logStart = this.#options.wasCleanShutdown ? undefined : wal.group(name).snapshotIndex();

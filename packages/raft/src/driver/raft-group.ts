@@ -315,7 +315,7 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   async #addChild({ name, start }: ChildGroup): Promise<void> {
     const { host, node, log, store } = this.#require();
     // A group split off from this one is seeded with our state as of the split (`start.index`). If
-    // we have already applied later entries, its local replica starts empty instead.
+    // a leader's snapshot has taken us past that point, its local replica starts empty instead.
     if (start?.index !== this.stateMachine.lastApplied()) return host.addChild(name, null);
     let pin: SnapshotPin;
     try {
@@ -380,8 +380,8 @@ export class DriverGroup implements RaftGroup, SnapshotOwner {
   }
 
   /**
-   * True if committed entries should be applied now. A leader applies at once, because a client
-   * waits. A follower waits for a small batch, which takes fewer database writes.
+   * True if committed entries should be applied now. A leader applies at once, as a client waits. A
+   * follower batches to save writes, but only a few: a backlog would delay it as a new leader.
    */
   #areEntriesDue(): boolean {
     const { node } = this.#require();

@@ -38,7 +38,7 @@ export interface NodeState {
 
 export const STATE_FILE_NAME = 'raft-state';
 const NEW_FILE_NAME = 'raft-state.new';
-/** Format version of both the state file and the WAL segments. Only the state file records it. */
+/** Format version of the state file and the WAL segments, whose own version has no checksum. */
 const LOG_FORMAT_VERSION = 1;
 const MAGIC = 0x415a5253; // 'AZRS'
 const HEADER_BYTES = 24;

@@ -258,9 +258,8 @@ export class Wal {
 
   async #empty(emptyIndex: () => void): Promise<void> {
     await this.#writeAlone(async () => {
-      // The group's discarded entries may stay in the WAL files, but cannot come back at startup.
-      // Each record stores the term of the preceding entry, and replay skips the record unless the
-      // group's log has that entry with that term.
+      // The group's discarded entries may stay in the WAL files and be replayed at startup. That is
+      // safe: replay takes a record only if the log has the preceding entry with the expected term.
       emptyIndex();
       await this.#saveState();
       await this.#dropSegments();
@@ -557,8 +556,8 @@ export class Wal {
       const entry = slot.entry ?? readEntry(slot, index);
       const { term } = entry;
       const target = Buffer.allocUnsafe(slot.sizeBytes);
-      // Recovery silently drops a corrupt last batch as a torn write. So give each copied entry its
-      // own batch: with a single batch, one corrupt entry would silently lose them all.
+      // Give each copied entry its own batch. Bad bytes in the last batch look like a torn write,
+      // whereas a later batch proves to recovery that they are corruption.
       this.#batch += 1;
       this.#chain = encodeRecord(
         target,

@@ -233,9 +233,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Clones another local Raft group's snapshot by hard links. The files get new ids. Otherwise one
-   * id could come to name two different contents, as each group later appends its own data to a
-   * file.
+   * Clones another local Raft group's snapshot by hard links. The files get new ids: each group
+   * later appends its own data, so a shared id could come to name two different contents.
    */
   async clone(source: SnapshotManifest, kept: readonly KeptFile[]): Promise<void> {
     const files: SnapshotFile[] = [];
@@ -413,6 +412,7 @@ async function checksumOf(
   throttle?: AfterRead,
 ): Promise<number | null> {
   if (file.sizeBytes < sizeBytes) return null;
+  // Reuse one buffer, because V8 runs a full garbage collection after every 64 MiB of new ones.
   const buffer = Buffer.allocUnsafe(Math.min(CHECKSUM_PIECE_BYTES, sizeBytes - start.sizeBytes));
   let { checksum } = start;
   for (let offset = start.sizeBytes; offset < sizeBytes; offset += buffer.length) {

@@ -116,7 +116,7 @@ const accessKey = z.strictObject({
   /** The secret key, encrypted with the root key. A hash could not verify signatures. */
   sealedSecretKey: ciphertext,
   accountId: name,
-  /** The key's user; null for the account root. With `webIdentity`, an id of the OpenID user. */
+  /** The key's user; null for the account root. With `webIdentity`, a name no user can have. */
   userName: name.nullable(),
   /** Set for a key issued after an OpenID Connect sign-in. The key acts as the role named here. */
   webIdentity: z

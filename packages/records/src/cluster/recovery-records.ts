@@ -74,7 +74,7 @@ export function serialOf({ term, index }: LogPosition): number {
   return recoveryEpochOfTerm(term) * SERIALS_PER_RECOVERY + index;
 }
 
-/** Returns the Raft log index in `serial`, which is that index plus a disaster recovery offset. */
+/** Inverts `serialOf`. Only for the root log, whose indexes stay below `SERIALS_PER_RECOVERY`. */
 export function rootIndexOf(serial: number): number {
   return serial % SERIALS_PER_RECOVERY;
 }

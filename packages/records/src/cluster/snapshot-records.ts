@@ -4,7 +4,7 @@ const count = z.number().int().min(0);
 const nodeIds = z.array(z.string()).readonly();
 
 const fileSchema = z.object({
-  /** A random file id. It stays the same when the file is appended to. */
+  /** A random id that survives appends: of two files with one id, one is a prefix of the other. */
   id: z.string().regex(/^[0-9a-f]{24}$/),
   /** The file's name in the key-value store, without a directory. */
   name: z.string().regex(/^\w[\w.-]{0,63}$/),

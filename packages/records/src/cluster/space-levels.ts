@@ -92,7 +92,7 @@ const MIN_SPACE_LEVELS: {
   SetEncryption: ({ data }) => (data === null ? 'short' : 'ample'),
 
   CommitVersion: 'ample',
-  // A delete marker adds a record, so it is refused at `scarce`, the lowest free space level.
+  // A delete marker adds a record, so it needs more free space than a permanent delete.
   DeleteVersion: ({ versioning, versionId }) =>
     versioning === 'unversioned' || versionId !== null ? 'scarce' : 'short',
   UpdateVersion: 'short',

@@ -23,7 +23,7 @@ export interface MeteredUsage extends Amount {
   readonly metadataBytes?: number;
 }
 
-/** The first state machine version that counts metadata against size quotas. */
+/** From this state machine version, quotas count metadata and deleted buckets are reclaimed. */
 export const METADATA_CHARGES_SINCE = 28;
 
 /** How much metadata a bucket or account may store in one index Raft group (decision 47). */

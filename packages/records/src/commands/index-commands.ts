@@ -176,7 +176,7 @@ const condition = z.discriminatedUnion('place', [
     place: z.literal('noncurrent'),
     /** The version must have become noncurrent at this time or earlier (L-7). */
     sinceMsMax: z.number(),
-    /** The key must have at least this many noncurrent versions newer than this one (L-8). */
+    /** The key must have at least this many newer noncurrent versions (L-8). */
     newerMin: count.max(NEWER_VERSIONS_MAX),
   }),
 ]);
@@ -249,8 +249,7 @@ export const INDEX_ARGS = {
     retention: retention.nullable().optional(),
     /**
      * True to release the Object Lock event hold, which locks a version until its release and for a
-     * set period after. The stored retain-until date still applies unless `retention` gives a later
-     * one.
+     * set period after. The stored retain-until date applies unless `retention` gives a later one.
      */
     releasesEventHold: z.literal(true).optional(),
     isHeld: z.boolean().optional(),
@@ -407,7 +406,7 @@ export const INDEX_ARGS = {
       })
       .nullable(),
   }),
-  /** Completes a version's archive restore, or expires its restored copy, if that is due. */
+  /** Completes or expires a version's archive restore, if due by this Raft entry's timestamp. */
   SettleRestore: z.strictObject({ ...address, versionId: text }),
   /** Records the read of a version in INTELLIGENT_TIERING. */
   NoteAccess: z.strictObject({ ...address, versionId: text }),
@@ -492,10 +491,9 @@ export const INDEX_ARGS = {
    */
   FenceRegion: z.strictObject({ mode: regionMode, epoch: count }),
   /**
-   * Registers or removes a consumer of a bucket's change events. Removing the last one deletes the
-   * stored events in batches: repeat the command until it returns a `leftover` of 0. Events count
-   * against the quota of `owner`, the bucket owner's canonical id. Errors: INVALID_ARGUMENT for too
-   * many consumers.
+   * Registers or removes a consumer of a bucket's future change events. Removing the last one
+   * deletes the stored events in batches: repeat until `leftover` is 0. Events count against the
+   * quota of `owner`, the bucket owner's id. Errors: INVALID_ARGUMENT for too many consumers.
    */
   SetEventConsumer: z.strictObject({
     bucketId: hexId,

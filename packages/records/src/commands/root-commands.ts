@@ -81,7 +81,6 @@ const group = z.strictObject({
 }) as z.ZodType<Omit<PlacementGroup, 'pgId' | 'backfill' | 'state'>>;
 const slotMove = z.strictObject({ pgId: count, slot: count, targetDiskId: name });
 
-/** The arguments of each command of the group `root`. */
 export const ROOT_ARGS = {
   /** Runs once, when the cluster is created. Another run with equal settings changes nothing. */
   InitializeCluster: z.strictObject({ settings }),
@@ -140,9 +139,9 @@ export const ROOT_ARGS = {
     z.strictObject({ name, bucketId: hexId, isDeleting: z.literal(false), mark: count }),
   ]),
   /**
-   * Removes a bucket once its writes are blocked and it was found empty. `mark` is the token from
-   * `MarkBucketDeleting`. If the bucket can be undeleted, its record is kept. Idempotent. Errors:
-   * INVALID_ARGUMENT if that deletion was cancelled.
+   * Removes a bucket. All index groups must first have been fenced with `mark`, the token from
+   * `MarkBucketDeleting`, and found empty. If the bucket can be undeleted, its record is kept.
+   * Idempotent. Errors: INVALID_ARGUMENT if that deletion was cancelled.
    */
   RemoveBucket: z.strictObject({
     name,
@@ -165,15 +164,15 @@ export const ROOT_ARGS = {
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
   /**
-   * Like `SetRecoveryWindow`, but for less trusted callers: shortening the time that deleted
-   * versions stay recoverable takes effect only after a delay. Needs state machine version 28.
-   * Errors: BUCKET_NOT_FOUND.
+   * Like `SetRecoveryWindow`, but for callers without the cluster secret: shortening the time that
+   * deleted versions stay recoverable takes effect only after a delay. Needs state machine version
+   * 28. Errors: BUCKET_NOT_FOUND.
    */
   RequestRecoveryWindow: z.strictObject({
     scope: windowScope,
     days: count.max(WINDOW_DAYS_MAX).nullable(),
   }),
-  /** Applies a pending request to keep deleted versions for less time, once its delay is over. */
+  /** Shortens how long deleted versions are kept once the delay is over, ignoring clock jumps. */
   ApplyPendingWindow: z.strictObject({ scope: windowScope }),
   /**
    * Starts restoring a bucket's keys to their state at `toMs`, in the background. Idempotent while

@@ -22,7 +22,7 @@ export interface VersionEncryption {
 
 /** A section of an object's body that one request encrypted. A body is a sequence of them. */
 export interface EncryptedStream {
-  /** The part number in a multipart upload; otherwise this stream's index in the object, from 0. */
+  /** The multipart part number, or else this stream's index from 0. Ascends within a body. */
   readonly number: number;
   /** Length of this encrypted section before encryption. */
   readonly sizeBytes: number;
@@ -32,7 +32,7 @@ export interface EncryptedStream {
   readonly plainBytes?: number;
 }
 
-/** The most {@link EncryptedStream}s that a single upload request may produce. */
+/** Most {@link EncryptedStream}s per request: a POST form upload writes two, all others one. */
 export const REQUEST_STREAMS_MAX = 2;
 
 export const CHUNK_TAG_BYTES = 16;

@@ -92,7 +92,6 @@ export interface EventLogSummary {
   readonly bucketId: string;
   /** Position of the oldest event in the log. A consumer before it has missed events. */
   readonly first: number;
-  /** The position that the next event appended to the log will get. */
   readonly next: number;
   readonly consumers: readonly {
     readonly name: string;

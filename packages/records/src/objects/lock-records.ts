@@ -5,7 +5,7 @@ export const RETENTION_MODES = ['GOVERNANCE', 'COMPLIANCE'] as const;
 /** Protects a version until a time. Only GOVERNANCE can be bypassed (O-12, O-13). */
 export interface Retention {
   readonly mode: (typeof RETENTION_MODES)[number];
-  /** The retain-until date, in epoch milliseconds; 0 if none was set. */
+  /** The retain-until date; 0 while `eventHold` is on and no client has set a date. */
   readonly untilMs: number;
   readonly eventHold?: EventHold;
 }
@@ -75,7 +75,7 @@ export interface LockDecision {
   readonly action: 'create' | 'change' | 'delete' | 'purge';
   readonly isAllowed: boolean;
   readonly actor: Omit<Actor, 'allowance'>;
-  /** The version's retention and legal hold before the audited action. */
+  /** The lock before the action. Keeps only one region's legal hold, an active one if any. */
   readonly before: VersionLock;
   /** The retention and legal hold that the audited action asked for. Empty for `delete`. */
   readonly after: VersionLock;

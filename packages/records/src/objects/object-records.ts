@@ -49,6 +49,7 @@ export interface MissingShards {
   readonly shardIndexes: readonly number[];
 }
 
+/** A completed upload's part: a range of the body, since one blob may hold several parts. */
 export interface VersionPart {
   readonly partNumber: number;
   readonly sizeBytes: number;

@@ -78,7 +78,7 @@ export function encodeReplicaHeader(sent: SentHead, region: string, isInParts = 
   return deflateRawSync(JSON.stringify({ ...attributes, whole })).toString('base64url');
 }
 
-/** Decodes the header with a replicated version's attributes. Null for bad or unknown fields. */
+/** Decodes `REPLICA_HEADER`. Any tenant can send it, so a bad or unknown field gives null. */
 export function decodeReplicaHeader(text: string): ReplicaAttributes | null {
   const fields = parseFields(text);
   if (!hasOnly(fields, SENT_FIELDS) || fields['replica'] === undefined) return null;

@@ -90,7 +90,7 @@ export interface RewindChange {
   readonly currentSequence: number;
   /**
    * The version to make current again; null to delete the key. If that version has been deleted or
-   * overwritten, `serial` is the Raft log index at which that happened.
+   * overwritten, `serial` identifies the log entry that removed it (see `RemovedVersionId`).
    */
   readonly source: {
     readonly versionId: string;

@@ -40,7 +40,7 @@ export interface VersionAttributes extends VersionLock, VersionTiering {
   readonly replica?: ReplicaOrigin;
   /** The replication state by destination bucket name. Absent when no rule matched the version. */
   readonly replication?: Readonly<Record<string, ReplicationState>>;
-  /** When and in which region the tags, ACL or lock last changed (V-23), if ever. */
+  /** When and where the tags, ACL or lock last changed (V-23). The latest tags or ACL win. */
   readonly changed?: AttributeChange;
   /** True for a delete marker that lifecycle made. No other region gets it (R-7). */
   readonly isByLifecycle?: true;
@@ -66,7 +66,7 @@ export interface ReplicaOrigin {
   readonly lastModifiedMs: number;
   /** When this region stored the replica. Set by the metadata state machine, not the sender. */
   readonly receivedMs?: number;
-  /** All of the bucket's changes that the source acknowledged before this time are replicated. */
+  /** All changes that the source acknowledged before this time have arrived. Stored per bucket. */
   readonly completeMs?: number;
   /**
    * When the source region last found replicas missing here. This voids every `completeMs` (the

@@ -61,7 +61,7 @@ export class AzimuthDestination implements Destination {
     } catch (error) {
       const isDenied = error instanceof DestinationError && error.reason.endsWith('NotPermitted');
       if (!isDenied || content.ciphertext === undefined) throw error;
-      // An SSE-C write was denied. If the destination otherwise works, fail just this version.
+      // A policy may deny only SSE-C. If the destination otherwise works, fail just this version.
       await this.check(signal);
       throw new DestinationError('version', error.reason, error);
     }
@@ -151,7 +151,10 @@ export class AzimuthDestination implements Destination {
       throw new DestinationError('version', horizonReason(timeMs));
   }
 
-  /** A dry-run PUT with a wrong Content-MD5. A BadDigest response means that all else was valid. */
+  /**
+   * A dry-run PUT with a wrong Content-MD5: BadDigest means that all else was valid. A PUT with an
+   * always-false precondition would need more permissions than real copies do.
+   */
   #probe(
     attributes: Pick<VersionHead, 'legalHold' | 'changed'>,
     signal: AbortSignal,

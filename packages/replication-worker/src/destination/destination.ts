@@ -10,8 +10,8 @@ export interface Destination {
   /** Updates the tags and ACL of an existing copy. Returns false when there is no copy. */
   putAttributes(head: VersionHead, signal: AbortSignal): Promise<boolean>;
   /**
-   * Finds which of `heads`, our versions of one key, the destination has as its current version.
-   * Defined only for destinations where the last PUT becomes current, even if its version is older.
+   * Finds the first of `heads`, our versions of one key, that is current at the destination.
+   * Defined only where each PUT, even a repeated or outdated one, adds a new current version.
    */
   findOnTop?(heads: readonly VersionHead[], signal: AbortSignal): Promise<TopCopy | undefined>;
   /** Throws unless the destination bucket accepts copies now. */

@@ -53,7 +53,7 @@ export class RemoteBucket {
     this.#session = new S3Session({ url, region, accessKey, secretKey }, context, limits);
   }
 
-  /** Returns even error responses. Throws if a store configured as Azimuth is another product. */
+  /** Returns even error responses. Throws if none arrives, or an `azimuth` target is not one. */
   async tryRequest(call: RemoteCall, signal: AbortSignal): Promise<RemoteResponse> {
     if (!this.#mustBeAzimuth) return this.#send(call, signal);
     // Probe with a read first, so that nothing is written to a store that is not Azimuth.

@@ -207,8 +207,7 @@ export class S3Destination implements Destination {
       if (isUnreleased !== true && coversRetention(present, retention)) return;
       const merged =
         mergeLocks({ retention: present }, { retention }, nowMs).retention ?? retention;
-      // S3 changes a retention's mode only with this header. It cannot weaken the copy's lock: the
-      //    retention that we send (`merged`) is at least as strict as its current one.
+      // S3 changes the mode only with this header. `merged` is never weaker than the copy's lock.
       const bypass = { 'x-amz-bypass-governance-retention': 'true' };
       if (present !== undefined) {
         response = await this.#putDocument(copy, 'retention', retentionOf(merged, nowMs), bypass);
@@ -269,9 +268,8 @@ export class S3Destination implements Destination {
   }
 
   /**
-   * Finds the version ids of a version's copies at the destination. `known` are those that we
-   * recorded. `unknown` are those found only by listing, because the response to their PUT was
-   * lost.
+   * Finds the destination's version ids of a version's copies, in a bounded number of requests. We
+   * recorded the `known` ones. Only a listing finds `unknown` ones: their PUT response was lost.
    */
   async #findCopies(
     head: VersionHead,
@@ -387,8 +385,8 @@ function lockHeaders(lock: VersionLock, nowMs: number): Readonly<Record<string, 
 }
 
 /**
- * Returns the legal hold status for a copy. An event hold, which extends retention until it is
- * released, is also sent as a legal hold, because the destination may not support it (O-34).
+ * Returns the legal hold status for a copy. An event hold, which extends retention until released,
+ * is also sent as a legal hold: a store may silently ignore it and let the lock expire (O-34).
  */
 function holdOf(lock: VersionLock): 'ON' | 'OFF' | undefined {
   if (isHeld(lock) || activeEventHold(lock.retention) !== undefined) return 'ON';

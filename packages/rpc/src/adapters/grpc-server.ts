@@ -68,8 +68,8 @@ export async function listen(
     close: () => {
       closing ??= new Promise((resolve) => {
         // Destroy the HTTP/2 sessions after a grace period: long-lived streams never end, and with
-        // gRPC's channelz disabled, `forceShutdown` closes no session. Resolve at once, because a
-        // hung peer could keep its session from ever closing.
+        // gRPC's channelz disabled, `forceShutdown` closes no session. Then resolve without
+        // waiting, because a hung peer could keep its session from ever closing.
         const cancel = systemClock.schedule(CLOSE_GRACE_MS, () => {
           for (const session of sessions) session.destroy();
           resolve();

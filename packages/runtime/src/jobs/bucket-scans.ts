@@ -73,7 +73,7 @@ export async function scanPartitions<Purpose extends ScanPurpose>(
 
 /**
  * Continues a scan of a bucket's versions for a limited time. Its cursor and results are saved
- * together at the end, so work that is repeated after a crash counts no version twice.
+ * together at the end, between two keys, so a repeat after a crash counts no version twice.
  */
 export async function runTimeSlice<Purpose extends ScanPurpose, Context extends ScanContext>(
   context: Context,

@@ -87,9 +87,8 @@ export class JobOwnership {
 
   constructor(options: OwnershipOptions) {
     const { name, leader, member } = options;
-    // Jobs are divided among the processes that hold a member lease, which requires `isFit`. The
-    // leader always counts as fit: a leader without that lease assumes that it is alone and runs
-    // all jobs, duplicating the work of the others (C1).
+    // The leader always counts as fit for a member lease. Without that lease it would own all
+    // partitions of the jobs, and duplicate the work of the other processes (C1).
     const isFit = (): boolean => this.#isLeader || (member?.isFit?.() ?? true);
     this.#options = options;
     this.#leaderLease = leader && new Lease({ ...options, ...leader });

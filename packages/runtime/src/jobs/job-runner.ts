@@ -103,7 +103,7 @@ class JobLoop {
   #abort = new AbortController();
   #running: Promise<void> | null = null;
   #isWoken = false;
-  /** Monotonic time of the last successful run. If recent, an idle cluster skips the next run. */
+  /** Monotonic time of the last successful run; null if even an idle cluster must run it next. */
   #doneMs: number | null = null;
   #isClosed = false;
   #cancelTimer: () => void = () => undefined;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { RENEW_INTERVAL_MS } from './lease';
 
-/** After this long without a lease renewal, a process's work is reassigned to the others. */
+/** A process's work is reassigned after this long without a renewal. Below the lease TTL. */
 const RENEWAL_GAP_MS_MAX = 2.25 * RENEW_INTERVAL_MS;
 
 /** Size limit of the cache that tells which partitions of a job this process owns. */

@@ -13,7 +13,7 @@ export function exceedsQuota(quota: Quota, used: Amount, growth: Amount): boolea
   );
 }
 
-/** Returns how many bytes of metadata a quota allows; Infinity if it sets no byte limit. */
+/** Returns the metadata bytes that a quota allows besides the data; Infinity if unlimited. */
 export function metadataLimitOf(quota: Quota | null | undefined): number {
   return Math.max(quota?.bytes ?? Infinity, METADATA_LIMIT_BYTES_MIN);
 }

@@ -174,7 +174,6 @@ function chosenRules(
   return [...chosen.values()];
 }
 
-/** Whether a replication rule's prefix, tags and exclusions select the version. */
 function selects(
   rule: ReplicationRule,
   { key, tags }: Pick<ReplicatedVersion, 'key' | 'tags'>,

@@ -65,8 +65,8 @@ export class Provisioner {
   }
 
   /**
-   * Creates the user if needed, and returns a new access key. Keeps the user's oldest key, since a
-   * client may still be using it, and deletes the other existing keys.
+   * Ensures the user exists and returns a new key. Deletes its other keys, except the oldest, which
+   * a client may still be using.
    */
   async createUser(user: BucketUser): Promise<Pick<S3Endpoint, 'accessKey' | 'secretKey'>> {
     const { name: UserName, path: Path, bucket, actions } = user;

@@ -38,9 +38,7 @@ export function wholeSeconds(timeMs: number): number {
 const HTTP_DATE = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? .+$/i;
 const ISO_DATE = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?(?:Z|[+-]\d{2}:?\d{2})$/;
 
-/**
- * Parses an HTTP date or, as AWS does, ISO 8601 to epoch ms. Null, so ignored, if invalid (C-3).
- */
+/** Parses an HTTP date or, like AWS, ISO 8601 to epoch ms. Null (ignored) if invalid (C-3). */
 export function parseHttpDate(text: string | undefined): number | null {
   if (text === undefined || !(HTTP_DATE.test(text) || ISO_DATE.test(text))) return null;
   const timeMs = Date.parse(text);

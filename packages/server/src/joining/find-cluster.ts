@@ -146,7 +146,7 @@ async function tryToJoin(
   }
 }
 
-/** Throws if another server of the cluster has our name, which serves as the storage node id. */
+/** Throws if another server has our name: the two would declare each other's disks lost. */
 function requireFreeName(
   { config, state }: ServerContext,
   nodes: ClusterMapDocument['nodes'],

@@ -21,8 +21,7 @@ export type FirstStep =
   | { readonly kind: 'wait'; readonly waitsFor: string };
 
 /**
- * Decides whether an empty server bootstraps, joins or waits. Pure. A null handshake means no
- * response.
+ * Decides whether an empty server bootstraps, joins or waits. Pure. Null means no response.
  *
  * J1 Servers bootstrap a cluster only when all listed servers respond, and none has another
  *    cluster. So a server that lost its disk never bootstraps a second one.

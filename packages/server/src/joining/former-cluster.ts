@@ -13,7 +13,10 @@ import type { ServerContext } from '../server-context';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** Returns the admin route that warns a wiped server that its former cluster still exists. */
+/**
+ * Returns the admin route that warns a wiped server that its former cluster still exists. Served
+ * only if this startup generated the cluster secret.
+ */
 export function formerClusterRoute(context: ServerContext): AdminEndpoints['conditions'] {
   const { state, nodes } = context;
   const notice = (): null => {

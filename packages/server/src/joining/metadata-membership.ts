@@ -168,8 +168,7 @@ async function follow(
       if (nodes.names.includes('metadata')) return balanceVotes(members, self, known, client);
       // This server is a Raft member, so report it as not ready until its metadata node starts.
       nodes.waitsFor ??= WAITS_FOR_NODE;
-      // The metadata node gets a new id when it drops its replica, and then needs a new
-      // certificate.
+      // After dropping its replica, the metadata node has a new id, and needs a new certificate.
       await context.certificates.refresh();
       return startReplica(context);
     case 'give-up':

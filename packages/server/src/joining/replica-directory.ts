@@ -24,7 +24,7 @@ const ownerSchema = z.object({
   recoveredMs: z.number().optional(),
 });
 
-/** A metadata replica's identity, stored as `owner.json` in its directory. */
+/** A metadata replica's identity. Stored in its own directory, so it moves with the volume. */
 type ReplicaOwner = Readonly<z.infer<typeof ownerSchema>>;
 
 /** The content of a metadata directory. `unidentified` is a log without an intact `owner.json`. */

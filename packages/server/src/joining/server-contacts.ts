@@ -42,8 +42,8 @@ export class ServerContacts {
   constructor(context: ServerContext, tls: TlsMaterial) {
     this.#context = context;
     this.#tls = tls;
-    // Probe a peer as soon as Raft cannot reach it. If it was wiped and restarted, it must hear
-    // from us quickly, or it starts a new cluster.
+    // Probe a peer as soon as Raft cannot reach it. A wiped peer is back before it is marked down,
+    // and serves as a new cluster unless it hears from us quickly.
     context.nodes.local.onUnreachable = (address) => {
       this.#unreachable.set(formatAddress(address), address);
       // Drop the cached identity: another process may be listening there now.
@@ -119,9 +119,8 @@ export class ServerContacts {
       ];
       this.#unreachable.clear();
       const addresses = [...new Map(suspects.map((each) => [formatAddress(each), each])).values()];
-      // Loading the certificate issuer can be slow, so do it before a handshake needs it. A peer
-      // that restarted with empty disks waits only briefly to hear from us. After that it assumes
-      // that there is no cluster, and starts a new one.
+      // Loading the certificate issuer can be slow, so do it in advance. A peer that restarted with
+      // empty disks waits only briefly for our handshake before it serves as a new cluster.
       if (isReady && addresses.length > 0) await this.#openIssuer();
       const movedCount = this.#moved.size;
       await mapLimited(addresses, PROBES_IN_PARALLEL, (address) => this.#visit(address, signal));

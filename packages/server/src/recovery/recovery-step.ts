@@ -130,7 +130,7 @@ export async function beginRecovery(survivor: Survivor, recovery: Recovery): Pro
   ];
 }
 
-/** Returns this server's metadata node. An address saved in `state` overrides that in `config`. */
+/** This server's metadata node, at its last saved address, as the command may run elsewhere. */
 export function ownNode(config: ServerConfig, state: ServerState): MetadataPeer {
   const { host, port } = state.address ?? config;
   return { nodeId: state.metadataId, zone: state.zone, host, port: port + PORT_OFFSETS.metadata };

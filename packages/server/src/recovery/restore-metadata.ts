@@ -61,8 +61,8 @@ export async function checkRestore(
 }
 
 /**
- * Restores a metadata backup onto a stopped server, and makes it the only Raft voter. Any existing
- * metadata files are moved aside. Returns messages for the operator.
+ * Restores a metadata backup onto a stopped server, even one without a data directory, and makes it
+ * the only Raft voter. Quarantines any existing replica. Returns messages for the operator.
  *
  * @throws StoreError as {@link checkRestore}. After an error of `source.fill`, repeat the restore.
  */
@@ -94,7 +94,7 @@ async function restoringServer(
   const config = parseServerConfig(sources, host);
   const { data } = config;
   const found = readState(host.files, data);
-  // `kept` is the saved server state, but only if the server had already joined a cluster.
+  // If the saved state names no cluster, ignore it: the disks then identify the server.
   const kept = found?.cluster == null ? null : { ...found, cluster: found.cluster };
   const disks = await findDisks(diskPaths(config), host);
   const [disk] = disks;

@@ -63,7 +63,7 @@ export interface Settings {
 /**
  * Finds and validates the value of each setting.
  *
- * @param server the top-level settings; null for a single-role node without a data directory
+ * @param server the top-level settings; null for a static node (one with a fixed `nodeId`)
  * @throws StoreError INVALID_ARGUMENT naming the settings that are unknown, invalid or not settable
  */
 export async function resolveSettings(
@@ -167,7 +167,6 @@ function isTolerated({ section, key, given }: Setting): boolean {
   return section === 'metadata' && given?.name === key;
 }
 
-/** Warnings for the file entries and flags that have no effect. */
 function ignoredSettings(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],
@@ -179,7 +178,7 @@ function ignoredSettings(
     .map(([name]) => ignore(name, definitionOf(schema, name)));
 }
 
-/** Warnings for `AZIMUTH_*` variables without effect, such as those that Kubernetes sets. */
+/** Warnings for `AZIMUTH_*` variables without effect. Not errors, as Kubernetes sets some. */
 function ignoredVariables(
   schema: readonly SettingDefinition[],
   all: readonly Setting[],

@@ -106,7 +106,7 @@ export function derivedDefaults({ port, profile, disks }: ServerConfig): Record<
     'gateway.httpPort': port,
     'gateway.consolePort': port + PORT_OFFSETS.console,
     'metadata.canGrow': true,
-    // The default assumes three servers: 2+1 needs one disk on each, and 4+2 needs two.
+    // Assumes three servers with this many disks: 2+1 needs one on each, and 4+2 needs two.
     'metadata.erasureProfile': profile ?? (disks.length < 2 ? { k: 2, m: 1 } : { k: 4, m: 2 }),
   };
 }

@@ -19,8 +19,8 @@ export interface Connection {
 }
 
 /**
- * Hands connections to one worker, one at a time, and counts its load. The main process holds each
- * until the worker accepts it, so a worker crash loses only accepted connections.
+ * Hands connections to one worker, one at a time, and counts its load. Unlike with `node:cluster`,
+ * a crash loses only those that the worker accepted: the main process holds the others.
  *
  * Client addresses are served round-robin, so a flood delays and evicts only its own connections.
  */
@@ -36,7 +36,6 @@ export class ConnectionQueue {
   #receiver: Pick<WorkerProcess, 'handOver'> | null = null;
   #lastId = 0;
 
-  /** The connection that the worker has been sent, and has not accepted yet. */
   get offeredId(): number | null {
     return this.#offered?.id ?? null;
   }

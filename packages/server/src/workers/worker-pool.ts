@@ -15,7 +15,7 @@ import type { WorkerOptions } from './worker';
 import { WorkerMetrics } from './worker-metrics';
 import type { Launch } from './worker-process';
 
-/** Timeout of a call between two worker processes of the same server. */
+/** Timeout of a call between one server's workers. Shorter than that between gateways. */
 const SIBLING_TIMEOUT_MS = 500;
 /** Consecutive failed starts of a metadata or storage worker after which the server exits. */
 const FAILED_STARTS_MAX = 3;
@@ -85,9 +85,7 @@ export class WorkerPool implements NodeEndpoints {
     return this.#notReadyReason('whyNotReady');
   }
 
-  /**
-   * Hands a connection to the worker with the fewest from that address, then the fewest overall.
-   */
+  /** Picks the worker with the fewest connections from that address, as limits are per worker. */
   dispatch(connection: Connection): void {
     const rank = ({ isAvailable, isRunning, connections: { load } }: Worker): number[] => [
       Number(!isAvailable) + Number(!isRunning),

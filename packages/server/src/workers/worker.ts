@@ -64,7 +64,7 @@ export class Worker implements Channel<WorkerCalls> {
       ? this.#process.call(name, ...args)
       : Promise.reject(new StoreError('UNAVAILABLE', { worker: this.name, sent: false }));
 
-  /** Sends a one-way call. Unlike `call`, it also reaches a worker that is still starting. */
+  /** Sends a one-way call, even to a worker that is starting, so that it misses no update. */
   readonly tell: Channel<WorkerCalls>['tell'] = (name, ...args) =>
     this.#process?.tell(name, ...args);
 

@@ -39,7 +39,7 @@ const FAULTS: readonly Fault<Deployment>[] = [
   },
 ];
 
-/** Makes some servers flap, then fails another zone while they may still be marked down. */
+/** Makes servers flap, then fails another zone while flap damping may still exclude them. */
 const FLAPPING: Action = {
   name: 'flapping',
   weight: 1,

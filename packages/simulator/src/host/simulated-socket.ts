@@ -13,7 +13,7 @@ export type Segment = Buffer | null | number;
 
 type Callback = (error?: Error | null) => void;
 
-/** Maximum bytes per socket read, as in libuv. Also the stream's `highWaterMark`. */
+/** libuv's read size. Also our `highWaterMark`, as the default differs by Node version. */
 const READ_BYTES_MAX = 64 * 1024;
 /** The smallest TCP window. Each socket multiplies it by 1, 2, 4, 8 or 16. */
 const WINDOW_BYTES_MIN = 256 * 1024;

@@ -74,7 +74,6 @@ export class KeyHistory {
     });
   }
 
-  /** One line for each operation, with its times in seconds. */
   describe(): string {
     const seconds = (ms: number): string => (ms / 1_000).toFixed(3);
     const text = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');

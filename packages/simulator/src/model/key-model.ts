@@ -110,7 +110,7 @@ export class KeyModel {
     const later = history.mutationsIn({ ...to, toMs: Infinity });
     if (later.length === 0) return;
     if (this.role !== 'hot' && this.role !== 'once') this.isPredictable = false;
-    // The restore may include writes in flight during its target period `to`, so extend that.
+    // Extend `to` over writes in flight: a version's timestamp may precede its visibility.
     const toMs = Math.max(to.toMs, ...history.mutationsIn(to).map((each) => each.toMs));
     const isCertain =
       isComplete &&

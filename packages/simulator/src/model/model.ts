@@ -35,7 +35,6 @@ export class RegionModel {
   readonly model: Model;
   readonly region: Region;
   readonly buckets: readonly BucketModel[];
-  /** The key for SSE-KMS. */
   kmsKeyId = '';
   mode: RegionMode = 'active';
   modeSinceMs = -Infinity;

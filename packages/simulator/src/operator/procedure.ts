@@ -39,8 +39,8 @@ export function procedure(declared: Task): Action {
 }
 
 /**
- * Waits up to two minutes for the region to be healthy, free of injected faults, and able to
- * tolerate the disruption `effect` on `servers`. Then runs `work`; on timeout, skips it.
+ * Waits up to two minutes for the region to be healthy, fault-free, and allowed the disruption
+ * `effect` on `servers`. Then runs `work` with new faults blocked; on timeout, skips it.
  */
 export async function whenHealthy(
   admin: RegionAdmin,

@@ -17,7 +17,7 @@ export const MINUTE_MS = 60_000;
 export const LIVENESS_MS = 20 * MINUTE_MS;
 /** Time allowed to heal in a short simulation. It covers a failed backup's retry (5 min). */
 const SHORT_LIVENESS_MS = 7 * MINUTE_MS;
-/** Extra time allowed for draining a disk in a run that has injected a clock jump. */
+/** Extra time for a disk drain after a clock jump, as it awaits future-dated uncommitted writes. */
 const CLOCK_SKEW_MS = 20 * MINUTE_MS;
 const CALL_TIMEOUT_MS = 2 * MINUTE_MS;
 const POLL_MS_MIN = 500;

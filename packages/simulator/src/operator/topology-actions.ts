@@ -68,7 +68,7 @@ const DRAIN_SERVER = procedure({
 });
 
 function untilDrained(admin: RegionAdmin, diskIds: readonly (string | undefined)[]) {
-  // A drain can take hours, so short simulations give up on it early.
+  // Backups can delay a drain for hours, so give up at a deadline without failing the run.
   const endMs = admin.nowMs + (admin.run.canWaitHours ? LIVENESS_MS : 3 * MINUTE_MS);
   const isDrained = async (): Promise<boolean> => {
     const disks = (await readStatus(admin))?.storage.flatMap((node) => node.disks) ?? [];

@@ -181,7 +181,7 @@ export class SimulatedServer implements Server {
     }));
   }
 
-  /** Resolves after the process exits, through a scheduler event that its crash cannot cancel. */
+  /** Resolves after the exit, in a new event, so the caller does not run as the dead process. */
   #exitOf(process: SimulatedProcess): Promise<void> {
     const { scheduler } = this.#world;
     return new Promise((resolve) => process.onExit(() => scheduler.at(scheduler.nowMs, resolve)));

@@ -58,7 +58,6 @@ export interface SoakOptions {
   readonly regionCount: number;
   /** True to disrupt only one zone at a time, which the cluster promises to survive. */
   readonly staysWithinPromise: boolean;
-  /** The path of the `azimuth` script. */
   readonly program: string;
   /** An empty directory for the servers, their logs and `timeline.log`. */
   readonly directory: string;

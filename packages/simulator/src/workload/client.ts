@@ -101,8 +101,8 @@ export class Client {
   }
 
   /**
-   * Retries a failed request at one gateway per healthy zone. First waits out the outage that is
-   * allowed after a fault, since a failure during that time would reveal no bug.
+   * Waits out the outage allowed after a fault, then retries at one gateway per healthy zone.
+   * Earlier failures would prove nothing, and their unknown outcomes slow the consistency check.
    */
   async #retry(
     request: Request,

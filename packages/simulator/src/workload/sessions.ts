@@ -14,7 +14,6 @@ interface Session {
   readonly name: string;
   readonly weight: number;
   readonly tasks: readonly task.Task[];
-  /** The buckets that the session may use. Default: all. */
   readonly buckets?: readonly BucketName[];
   readonly behavior?: Behavior;
   readonly iterationsMax?: number;

@@ -117,9 +117,8 @@ export function changeVersion(
   change: VersionChange,
 ): Promise<boolean> {
   const caller = change.kind === 'hold' ? {} : chooseCaller(client, key, change.bypass);
-  // AccessDenied normally tells the model that the version is locked (`REFUSED`). The user `clerk`
-  // lacks the bypass permission and is denied regardless, so that only means no effect
-  // (`rejected`).
+  // AccessDenied normally means that the version is locked (`REFUSED`). The user `clerk` lacks the
+  // bypass permission and may be denied without a lock, so it only means no effect (`rejected`).
   const denial = caller.principal === 'clerk' ? 'rejected' : REFUSED;
   const errors: Errors = { AccessDenied: denial, NoSuchVersion: MISSING, NoSuchKey: MISSING };
   const versionId = change.id;

@@ -15,7 +15,7 @@ const FREE_SHARE_MIN = 0.05;
 /** The space of a disk. `freeBytes` is what shards can still take. */
 type MeasureSpace = () => Promise<FreeSpace>;
 
-/** The backups on one disk. They are plain files, so they are readable without a running node. */
+/** One disk's backups: plain files, safe from orphan collection and readable without a node. */
 export class BackupDisk {
   readonly files: DirectoryStore;
   readonly #diskId: string;

@@ -6,8 +6,8 @@ import type { Disk } from './disk';
 
 export const FENCED_MARKER_PATH = 'fenced';
 /**
- * A full disk becomes writable again after this many checks in a row find free space. This avoids
- * flapping: each reopening triggers a comparison of its shards with other disks.
+ * A disk whose index ran out of space is reopened after this many checks in a row find free space.
+ * This avoids flapping: each reopening triggers a comparison of its shards with other disks.
  */
 export const ROUNDS_BEFORE_REOPENING = 10;
 const EXHAUSTED = 'the process has run out of file descriptors or memory';
@@ -84,7 +84,7 @@ export class DiskHealth {
     return new StoreError('DISK_FULL', { diskId, reason }, cause);
   }
 
-  /** True once a disk that went read-only has had free space for several calls in a row. */
+  /** True once a disk stopped by `suspend` has had free space for several calls in a row. */
   isReopeningDue(hasSpace: boolean): boolean {
     const isWaiting = this.#isSuspended && this.#fencedReason === null;
     this.#roundsWithSpace = isWaiting && hasSpace ? this.#roundsWithSpace + 1 : 0;

@@ -7,9 +7,7 @@ import type { DiskHealth } from './disk-health';
 export interface DiskSpaceOptions {
   /** Space to keep free. Near this limit the disk is `full`, and serves only reads and deletes. */
   readonly lowSpaceBytes: number;
-  /**
-   * Limits the capacity when several disks share one file system. Null: use the whole file system.
-   */
+  /** A capacity limit, for disks that share a file system. Null: use the whole file system. */
   readonly capacityBytes: number | null;
   /** The number of disks on this file system. Without `capacityBytes`, they split it equally. */
   readonly sharers?: number;

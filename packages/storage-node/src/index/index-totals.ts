@@ -12,7 +12,7 @@ export interface StoredTotals {
   readonly ownBytes: number;
 }
 
-/** Shard and byte counts of a disk's index, used only to plan compaction and for reports. */
+/** Shard and byte counts of an index, for compaction and reports. No deletion relies on them. */
 export class IndexTotals {
   /** The number of shards in each placement group, by `pgId`. */
   readonly shardCounts = new Map<number, number>();

@@ -10,7 +10,7 @@ export interface DigestQuery {
   readonly shardIndex: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  /** Most shards to hash. Exceeded only to include all blobs of the last millisecond covered. */
+  /** Most index keys to read. Exceeded only to include all blobs of the last millisecond. */
   readonly limit: number;
 }
 

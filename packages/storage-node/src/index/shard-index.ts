@@ -33,7 +33,7 @@ export type IndexChange =
   | { readonly kind: 'delete'; readonly location: ShardLocation }
   /** `remove` queues a dead shard's file for unlinking; `removed` says the unlink is durable. */
   | { readonly kind: 'remove' | 'removed'; readonly location: ShardLocation }
-  /** Removes a shard whose index entry is corrupt, but not from its placement group's listing. */
+  /** Removes a corrupt index entry. Its placement group key stays behind, which is harmless. */
   | { readonly kind: 'deleteEntry'; readonly id: ShardId }
   /** Records a deletion: the shard's records with a lower sequence number are dead. */
   | { readonly kind: 'putTombstone'; readonly id: ShardId; readonly sequence: number }
@@ -92,7 +92,7 @@ export class ShardIndex {
   }
 
   /**
-   * Opens the index. A corrupt database is replaced by an empty one, for recovery to rebuild.
+   * Opens the index. An unreadable database is replaced by an empty one, for recovery to rebuild.
    *
    * @throws StoreError UNAVAILABLE when another process has it open · DISK_FULL.
    */
@@ -173,7 +173,7 @@ export class ShardIndex {
     await this.#nextBatch;
   }
 
-  /** Waits for the previous batch, then writes all pending changes as one batch. */
+  /** Writes pending changes after the previous batch, as concurrent writes would block threads. */
   async #startBatch(): Promise<void> {
     await this.#lastBatch;
     const changes = this.#pending;

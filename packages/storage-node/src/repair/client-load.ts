@@ -2,7 +2,6 @@ import type { Clock } from '@azimuth/common';
 
 export interface LoadReading {
   readonly inFlight: number;
-  /** Recent average latency of a read, in ms. */
   readonly readLatencyMs: number;
 }
 

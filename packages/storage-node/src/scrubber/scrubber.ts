@@ -36,7 +36,6 @@ export interface ScrubProgress {
   readonly expectedEndMs: number;
   /** The scrub takes longer than its period, or will. */
   readonly isLate: boolean;
-  /** Segments of this scrub that could not be read. */
   readonly skippedSegments: number;
   /** Complete scrubs since the start of the process. */
   readonly scrubsCompleted: number;

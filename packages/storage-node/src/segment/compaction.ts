@@ -42,8 +42,8 @@ export interface CompactionAccess {
 }
 
 /**
- * A segment is compacted when its fraction of live bytes is below `liveRatio`. That threshold rises
- * linearly from `LOW_FILL` to `FULL` with the used fraction of the disk (`fill`).
+ * A segment is compacted when its live fraction is below `liveRatio`, which rises linearly from
+ * `LOW_FILL` to `FULL` with the disk's used fraction (`fill`), so dead bytes cannot fill the disk.
  */
 const LOW_FILL = { fill: 0.8, liveRatio: 0.5 };
 const FULL = { fill: 0.95, liveRatio: 0.95 };
@@ -86,7 +86,7 @@ export function chooseSegment(
     copyBytesOf(segment, liveBytes, segmentBytesMax) <= Math.max(0, spareBytes);
   const sealed = segments.filter((each) => each.kind === 'shared' && each.isSealed && fits(each));
   const pressure = Math.min(1, Math.max(0, (fill - LOW_FILL.fill) / (FULL.fill - LOW_FILL.fill)));
-  // On an almost full disk, a segment with any dead bytes at all is worth compacting.
+  // On an almost full disk, deletes wait for compaction, so any dead bytes are worth a copy.
   const liveRatio = space.isCritical(segmentBytesMax)
     ? 1
     : LOW_FILL.liveRatio + pressure * (FULL.liveRatio - LOW_FILL.liveRatio);

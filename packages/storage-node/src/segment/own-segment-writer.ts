@@ -134,7 +134,7 @@ export class OwnSegmentWriter {
     this.#isShortened = true;
   }
 
-  /** Writes the remaining bytes and the page checksum `table`, then makes the file durable. */
+  /** Writes the rest and the page checksum `table`, then makes the file and its name durable. */
   async commit(table: Buffer, sequence: number): Promise<Appended> {
     const { shardSizeBytes } = this.#head.attributes;
     const tableChecksum = crc32c(table);

@@ -39,7 +39,7 @@ export type RecordKind = 'shard' | 'tombstone';
 export interface SegmentBinding {
   readonly diskId: string;
   readonly segment: number;
-  /** 8 secret random bytes (hex) in each record, so crafted object data cannot pass for one. */
+  /** 8 secret random bytes per segment (hex), so crafted object data cannot pass for a record. */
   readonly salt: string;
 }
 

@@ -192,7 +192,7 @@ export class SegmentTable {
     }
   }
 
-  /** Keeps a segment's file open until `release` is called. Null if the segment is gone. */
+  /** Holds a segment's file open until `release`. If it is gone: null, or `file` rejects. */
   acquire(name: SegmentName): { readonly file: Promise<OpenFile>; release(): void } | null {
     const { kind, number } = name;
     if (kind === 'shared' && !this.#segments.has(number)) return null;

@@ -35,8 +35,7 @@ export class BufferBudget {
   }
 
   /**
-   * Waits for buffer memory. Never hold it while waiting for a client: a slow one would block
-   * others.
+   * Waits for buffer memory. Never hold it while waiting for an S3 client, which may be slow.
    *
    * @throws StoreError OVERLOADED when the disk hangs; CANCELLED
    */

@@ -99,7 +99,7 @@ export class BulkSessions {
 function isMacOf(request: SignedShardRequest, key: Buffer, generation: string): boolean {
   const { expires, mac } = request;
   const expected = requestMac(key, request, generation, expires).digest();
-  // Check the length before and after decoding: `timingSafeEqual` throws on unequal lengths.
+  // Check lengths: `timingSafeEqual` throws if they differ, and invalid hex yields fewer bytes.
   if (mac.length !== MAC_HEX_LENGTH) return false;
   const given = Buffer.from(mac, 'hex');
   return given.byteLength === expected.byteLength && timingSafeEqual(given, expected);

@@ -80,7 +80,7 @@ function keyOf({ diskId, id }: DiskShard): string {
   return `${diskId}/${shardName(id)}`;
 }
 
-/** Returns a shard's attributes for an upload that ends early, after a whole number of stripes. */
+/** A shard's attributes for an upload that ends early. Only whole stripes keep their layout. */
 function shorterShard(whole: ShardAttributes, blobSizeBytes: number): ShardAttributes {
   const layout = stripeLayout(blobSizeBytes, whole.profile, whole.blockBytes);
   const isPrefix = layout.fullStripes > 0 && layout.tailBlockBytes === 0;

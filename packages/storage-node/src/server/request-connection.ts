@@ -268,7 +268,7 @@ export class RequestConnection {
     this.deadlineMs = this.#options.nowMs() + stalledMs;
   }
 
-  /** The buffer that the next socket read fills. */
+  /** The buffer that the next socket read fills (C1, C2). */
   #nextBuffer(): Uint8Array {
     const state = this.#state;
     if (state.kind === 'body' && !state.isWaiting) {

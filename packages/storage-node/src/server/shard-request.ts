@@ -114,7 +114,7 @@ function parseList(diskId: string, query: URLSearchParams): ShardRequest {
   };
 }
 
-/** Parses a PUT's shard attributes, and computes the shard size from the blob's size and layout. */
+/** Parses a PUT's shard attributes. Computes the shard size, so a client cannot misstate it. */
 function parseAttributes(query: URLSearchParams): ShardAttributes {
   const profile = { k: count(query, 'k'), m: count(query, 'm') };
   const blobSizeBytes = count(query, 'size');

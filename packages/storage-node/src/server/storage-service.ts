@@ -18,7 +18,6 @@ import type { DiskCalls } from './disk-calls';
 import { parseRebuildRequest } from './rebuild-message';
 import { BULK_ROLES, requireRecoveryEpoch, SESSION_ROLES } from './shard-server';
 
-/** The parts of an open disk that the gRPC control service uses. */
 export interface ServedDisk {
   readonly store: SegmentStore;
   readonly backups: BackupDisk;

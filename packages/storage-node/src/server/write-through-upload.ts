@@ -17,7 +17,7 @@ export interface WriteThroughOptions {
   /** The upload to write to. Pass the mode `flushable` to `beginPut`, so that `flush` works. */
   readonly upload: ShardUpload;
   readonly attributes: ShardAttributes;
-  /** Waits for the memory of the upload's write buffers; resolves with the function to release it. */
+  /** Waits for write buffer memory. Resolves with the function that releases it. */
   readonly acquire: (signal: AbortSignal) => Promise<() => void>;
   readonly clock: Clock;
 }

@@ -54,7 +54,7 @@ export class CorruptionReports {
     });
   }
 
-  /** Records a shard as corrupt. The caller should lock the shard and check that it exists. */
+  /** Records a shard as corrupt. The caller must confirm that under the shard's lock (D1). */
   async note(finding: Finding): Promise<void> {
     const { diskId, findings, logger } = this.#options;
     const { id, problem } = finding;

@@ -41,7 +41,6 @@ export class IndexAudit {
   readonly #counted = new IndexTotals();
   /** Cached segment directory listings: one byte per segment number, 1 if its file exists. */
   readonly #runs = new Map<number, Uint8Array>();
-  /** The index entries of the current page that are not yet audited. */
   #locations: ShardLocation[] = [];
   #budget = 0;
 

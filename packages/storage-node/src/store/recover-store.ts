@@ -30,7 +30,6 @@ export interface RecoveryOptions {
   readonly index: ShardIndex;
   /** True if the disk is fenced against writes. Recovery then modifies no segment file. */
   readonly isReadOnly: boolean;
-  /** If true, the shard index is rebuilt from all segment files. */
   readonly isIndexCorrupt: boolean;
   readonly logger: Logger;
 }
@@ -58,7 +57,7 @@ export interface RecoveryResult {
  * V4 The records of an unsealed segment are synced before they are served. A later PUT of the same
  *    bytes is acknowledged because the shard exists, so the shard must be durable by then. An
  *    intact footer proves that the records are durable, because it is written after their sync.
- * V5 If the record of an index entry is missing, the entry stays and is reported as damage. It is
+ * V5 If the record of an index entry is missing, the entry stays and is reported corrupt. It is
  *    never silently dropped. Before a segment is removed, the index without its entries is durable,
  *    so that no old index can point to it.
  * V6 A file is removed only if all its records are known to be dead, or belong to a write that was

@@ -552,7 +552,7 @@ export class SegmentStore implements ScrubSource {
     }
   }
 
-  /** Describes the problem if the trailer of a shard's on-disk record is corrupt; else null. */
+  /** Checks a record's trailer, which reads ignore but an index rebuild needs. Null if intact. */
   async #trailerProblem(location: ShardLocation): Promise<string | null> {
     const isIntact = await this.#table.withFile(segmentOf(location), (file) =>
       hasIntactTrailer(file, location),

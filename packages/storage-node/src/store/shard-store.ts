@@ -2,7 +2,7 @@ import type { ShardAttributes } from '@azimuth/cluster-client';
 import type { DiskState } from '@azimuth/placement';
 
 export interface BodySink {
-  /** Where to put the body's next bytes. Valid until the next call; empty once all have arrived. */
+  /** Space for the body's next bytes, valid until the next call. Not empty while any are due. */
   writeBuffer(): Uint8Array;
   /**
    * Accepts the first `count` bytes of the last `writeBuffer()`. If it returns a promise, the
@@ -49,13 +49,12 @@ export interface ShardReader {
   /** One checksum per page that is read. Empty if the caller asked to skip checksums. */
   readonly table: Buffer;
   /**
-   * Returns the next verified bytes, or null at the end. They are valid until the next call or
-   * `close`.
+   * Returns the next verified bytes, valid until the next call or `close`. Null at the end.
    *
    * @throws StoreError SHARD_CORRUPT.
    */
   next(): Promise<Uint8Array | null>;
-  /** Closes the reader, but keeps its last buffer valid until the returned function is called. */
+  /** Ends reading. The last bytes outlive `close`, until the returned function is called. */
   lend(): () => void;
   close(): void;
 }

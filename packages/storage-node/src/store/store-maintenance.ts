@@ -71,8 +71,8 @@ export class StoreMaintenance {
   #rounds = 0;
   #pausedUntilRound = 0;
   /**
-   * The live bytes, if any, of each segment whose compaction hit corruption. The segment is retried
-   * when that count changes, or after at most `CORRUPTION_RETRY_ROUNDS` maintenance rounds.
+   * The live bytes of each segment whose compaction hit corruption. So that it cannot starve the
+   * others, it is skipped until that count changes, or for up to `CORRUPTION_RETRY_ROUNDS` rounds.
    */
   readonly #corrupt = new Map<number, number | undefined>();
 

@@ -8,7 +8,7 @@ const NO_BUFFER = new Uint8Array();
 
 /** Receives an uploaded shard. `writeBuffer()` may return more space than the shard has left. */
 export interface UploadTarget extends BodySink {
-  /** Stores the shard with its checksum `table`. If truncated, `shorter` has its new size. */
+  /** Stores the shard, already verified against `table`. If truncated, `shorter` describes it. */
   commit(table: Buffer, shorter?: ShardAttributes): Promise<void>;
   flush?(): Promise<void>;
   discard(): Promise<void>;

@@ -88,7 +88,7 @@ export class RemovedVersions {
     return content === null ? null : decodeRemoved(key, content);
   }
 
-  /** Records a removed version. If it stays restorable (`tracking.hasWindow`), keep its data. */
+  /** Records a removed version. With `tracking.hasWindow`, the caller must not free its data. */
   add(at: KeyAddress, stored: StoredVersion, tracking: Tracking, context: CommandContext): void {
     const { head, olderSequence } = stored;
     const { index: serial, nowMs, rewindMs = null } = context;

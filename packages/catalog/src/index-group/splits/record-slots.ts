@@ -53,7 +53,7 @@ function slotOfAddress(key: Buffer, start: number): number {
   return indexSlotOfKey(bucketId, keyBytesOf(key.subarray(start - 1)).toString());
 }
 
-/** The request arguments that name objects or blobs, and so select metadata hash partitions. */
+/** The request arguments that name objects or blobs, and so determine the index slots it uses. */
 interface Addresses {
   readonly bucketId?: string;
   readonly key?: string;
@@ -63,7 +63,7 @@ interface Addresses {
   readonly missing?: readonly { readonly blobId: string }[];
 }
 
-/** Requests that an index group accepts no matter which hash slots it owns. */
+/** Requests that skip the index slot ownership check: they suit any slots, or check themselves. */
 const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'ReserveRoom',
   'CloseScan',
@@ -71,7 +71,7 @@ const FOR_ANY_SLOTS: ReadonlySet<string> = new Set([
   'SweepGroup',
 ]);
 
-/** Returns the hash slots of a request's keys or blobs; null if it is for the whole Raft group. */
+/** Returns the index slots of a request's keys or blobs; null if it is for the whole group. */
 export function slotsOfRequest(name: string, args: unknown): readonly number[] | null {
   if (FOR_ANY_SLOTS.has(name)) return [];
   const { upload, blob, blobIds, missing } = args as Addresses;

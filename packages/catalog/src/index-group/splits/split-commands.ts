@@ -38,8 +38,8 @@ function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void
 }
 
 /**
- * Builds the next command to delete records that a split moved to another group; null when done.
- * @throws StoreError STATE_CORRUPT
+ * Builds the next command to delete records that a split moved away; null when done. It lists their
+ * keys, because a command cannot read ranges while it is applied. @throws StoreError STATE_CORRUPT
  */
 export async function nextSweep({
   records,

@@ -118,7 +118,10 @@ export function compareWritten(a: VersionHead, b: VersionIdentity & { etag: stri
   return a.etag > b.etag ? 1 : -1;
 }
 
-/** True if another bucket, such as a replication source, issued the id at or after `sinceMs`. */
+/**
+ * True if the id suggests that another bucket, such as a replication source, issued it at or after
+ * `sinceMs`. Only a hint: ids hold just 8 bits of the bucket id, and can be forged.
+ */
 export function isFromElsewhere(versionId: string, bucketId: string, sinceMs: number): boolean {
   const parts = decodeVersionId(versionId);
   if (parts === null || parts.timeMs < sinceMs) return false;

@@ -9,7 +9,7 @@ const PAGES = 128;
 const LANES = 8;
 /** Most bytes hashed per stream in one batch, so that the streams' queues drain evenly. */
 const BATCH_BYTES = 64 * 1024;
-/** Hashing starts once more than this many streams have data queued. */
+/** Most queued streams, and pieces per stream. Bounds the bookkeeping for tiny chunks. */
 const WAITING_MAX = 32;
 const PIECES_MAX = 256;
 /** Where kernel/md5.ts keeps each lane's MD5 state and input pointer, as u32 indexes in memory. */

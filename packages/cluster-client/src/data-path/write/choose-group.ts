@@ -83,7 +83,7 @@ export function requireHealthyGroup(map: ClusterMap, kind: GroupKind, spread?: S
   });
 }
 
-/** Returns the cached cluster map, or null if it is too stale to choose disks for a write. */
+/** The cached cluster map; null if too stale for writes, as it may list an abandoned zone. */
 function freshMap({ view }: DataPathContext, { storageClass }: BlobWrite): ClusterMap | null {
   if (view.ageMs() > WATCH_AGE_MAX_MS) return null;
   try {

@@ -57,11 +57,11 @@ async function stream(
 }
 
 /**
- * A streamed upload into one blob (docs/decisions/0030). If too many disks fail for the blob to
- * survive a zone loss, the upload pauses and moves: the remaining disks persist the stripes so far,
- * and a new blob in another placement group gets a copy of these, then the rest of the body.
+ * A streamed upload into one blob (docs/decisions/0030). If too many disks fail for the blob to be
+ * durable enough, the upload pauses and moves: the remaining disks persist the stripes so far, and
+ * a new blob in another placement group gets a copy of these, then the rest of the body.
  *
- * M1 Only the last blob is returned. It holds the entire body, and survives the loss of any zone.
+ * M1 Only the last blob is returned. It has the whole body, as durably as `StripeWriter` requires.
  * M2 The old stripes are kept until the new blob has them all, so a failed copy can be retried.
  * M3 A move begins between two stripes, so the new blob can take over the stripe buffer.
  */

@@ -39,9 +39,7 @@ export class StripeBuffer {
     return this.#current.offset;
   }
 
-  /**
-   * Switches to a new buffer and returns the old one for the caller to free. Null if low on memory.
-   */
+  /** Switches to a new buffer; the caller must free the returned old one. Null if memory is low. */
   trySwap(): Allocation | null {
     const old = required(this.#current, 'stripe buffer');
     const next = this.#pool.isTight ? null : this.#pool.tryAllocate(old.sizeBytes, this.#sender);

@@ -72,18 +72,18 @@ export interface Stripe {
 /**
  * One attempt to store one blob in one placement group. The shards are written in parallel.
  *
- * W1: it succeeds only if the acknowledged shards can be decoded after the loss of any one zone.
- * W2: it fails as soon as the remaining shards cannot satisfy W1. But a streamed body cannot be
- * read again, so its write continues while k shards are left: see `salvage`.
- * W3: it does not wait for a node that is marked down, since a frozen node resets no connections
- * and a timeout takes longer than opening new placement groups. But such a node may only have
- * stalled briefly, or be finishing its uploads before shutdown. So a streamed write drops a shard
- * only if that shard blocks it, and always keeps k.
- * W4: a shard does not count if its shard slot was reassigned meanwhile, because readers look on
- * the new disk. A shard whose slot is in backfill is reported as missing, because the backfill may
- * have missed it. For the same reason no shard counts in a placement group that is being emptied.
- * The result has the map version of this check, so that the commit is refused if that map predates
- * a backfill.
+ * W1 It succeeds only if the acknowledged shards can be decoded after the loss of any one zone.
+ * W2 It fails as soon as the remaining shards cannot satisfy W1. But a streamed body cannot be read
+ *    again, so its write continues while k shards are left: see `salvage`.
+ * W3 It does not wait for a node that is marked down, since a frozen node resets no connections and
+ *    a timeout takes longer than opening new placement groups. But such a node may only have
+ *    stalled briefly, or be finishing its uploads before shutdown. So a streamed write drops a
+ *    shard only if that shard blocks it, and always keeps k.
+ * W4 A shard does not count if its shard slot was reassigned meanwhile, because readers look on the
+ *    new disk. A shard whose slot is in backfill is reported as missing, because the backfill may
+ *    have missed it. For the same reason no shard counts in a placement group that is being
+ *    emptied. The result has the map version of this check, so that the commit is refused if that
+ *    map predates a backfill.
  */
 export class StripeWriter {
   readonly blob: BlobRef;

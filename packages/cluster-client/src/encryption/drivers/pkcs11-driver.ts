@@ -72,7 +72,7 @@ class Pkcs11Driver implements KeyDriver {
       const isNew = this.#session === undefined;
       const session = (this.#session ??= await logIn(call, this.#config));
       const key = await findKey(call, session, label);
-      // An old session finds nothing after an HSM disconnect; only a new one proves a key absent.
+      // An old session may find nothing after an HSM disconnect. Only a new one proves absence.
       if (key === null)
         throw isNew ? keyNotFound(label) : new Error(`no key ${label} in this session`);
       const parameter = {

@@ -21,7 +21,6 @@ const NO_BYTES = Buffer.alloc(0);
 export class WireBody extends EventEmitter {
   readonly #parsed: ParsedStream;
   readonly #onResume: () => void;
-  /** Bytes that are not emitted yet. */
   #bytesLeft: number;
   #isInParser = true;
   #isFlowing = false;

@@ -279,7 +279,7 @@ export class AdmissionTicket {
       this.#isCopy = true;
       this.useBucket(bucket);
     };
-    // `step` precedes each metadata call. Under load, it lets other clients take their turn.
+    // Under load, let other accounts run before each metadata call: one request may make 1,000.
     const step = (): Promise<void> | undefined =>
       this.#admission.options.congestion.isContended()
         ? this.#admission.takeStep('call', this.sender)

@@ -3,7 +3,7 @@ import type { ClusterView } from '@azimuth/cluster-client';
 import type { Clock, ThreadLoad } from '@azimuth/common';
 
 const WAIT_MS_MAX = 30_000;
-/** How often a delayed request checks whether the cluster view has been refreshed. */
+/** How often a delayed request checks the cluster view's age. A refresh may emit no event. */
 const POLL_MS = 250;
 
 /**

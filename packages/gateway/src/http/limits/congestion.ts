@@ -2,10 +2,10 @@ import { ThreadLoad } from '@azimuth/common';
 import type { Clock } from '@azimuth/common';
 
 const SAMPLE_MS = 200;
-/** How long after requests from two different clients the gateway still counts as shared. */
+/** How long after requests from two different accounts the gateway still counts as shared. */
 const ACTIVE_MS = 60_000;
 
-/** Detects when several clients compete for a CPU-bound gateway. Only then are requests queued. */
+/** Detects when accounts compete for a CPU-bound gateway. Only then are requests queued. */
 export class Congestion {
   readonly load: ThreadLoad;
   readonly #clock: Clock;
@@ -18,7 +18,7 @@ export class Congestion {
     this.#clock = clock;
   }
 
-  /** Records a request. True if it must queue, because several clients share a busy thread. */
+  /** Records a request. True if it must queue, because several accounts share a busy thread. */
   meets(sender: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (sender !== (this.#lastSender ?? sender)) this.#changedMs = nowMs;
@@ -26,7 +26,7 @@ export class Congestion {
     return this.isContended(nowMs);
   }
 
-  /** True when the thread is busy, and recent requests came from more than one client. */
+  /** True when the thread is busy, and recent requests came from more than one account. */
   isContended(nowMs = this.#clock.monotonicMs()): boolean {
     return this.load.isBusy(nowMs) && nowMs - this.#changedMs < ACTIVE_MS;
   }

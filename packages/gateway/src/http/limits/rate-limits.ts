@@ -39,9 +39,7 @@ const DEBT_MS_MAX = 1_000;
  */
 const STEP_MS = 250;
 const PAUSE_MS_MIN = 20;
-/**
- * How long a throttled user is denied the last third of the account's control plane tokens (L5).
- */
+/** How long a throttled user may not take the last third of the control plane tokens (L5). */
 const PENALTY_MS = 1_000;
 
 interface Budget {

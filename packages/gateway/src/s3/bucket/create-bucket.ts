@@ -50,7 +50,6 @@ export const createBucket: Operation = {
   },
 };
 
-/** Authorizes CreateBucket once the body is parsed, since policies may test the request's tags. */
 async function requireCreation(
   name: string,
   tags: ObjectTags | null,

@@ -21,7 +21,6 @@ import type { S3Request } from '../request';
 
 const ACTION = 's3:ListAllMyBuckets';
 const BUCKETS_MAX = 10_000;
-/** Bucket records fetched per query to the root Raft group. */
 const PAGE_LENGTH = 1000;
 
 type BucketPage = RootQueries['ListBuckets']['result'];

@@ -43,7 +43,7 @@ export function checksumElement(algorithm: ChecksumAlgorithm): string {
   return `Checksum${algorithm}`;
 }
 
-/** The element with the checksum value, and the ChecksumType element. */
+/** Renders the element with the checksum value, and the ChecksumType element. */
 export function checksumElements(checksum: StoredChecksum | null): (XmlFragment | null)[] {
   if (checksum === null) return [];
   return [

@@ -17,7 +17,7 @@ export interface PolicyQuery {
   readonly context: VariableSource;
   /** The names by which a policy may refer to the caller. Null for policies without principals. */
   readonly names: PrincipalNames | null;
-  /** Caches which statements match the caller and action, for reuse with other resources. */
+  /** Caches the matching statements. Share it only among queries that differ just in target. */
   readonly known?: OpenStatements;
 }
 

@@ -36,7 +36,7 @@ const EQUALITIES: ReadonlySet<string> = new Set([
   's3:dataaccesspointarn',
   's3:dataaccesspointaccount',
 ]);
-/** ARN condition keys that make a policy non-public if the ARN's account has no wildcard. */
+/** ARN condition keys that make a statement non-public if the ARN's account is fixed. */
 const ACCOUNT_WIDE: ReadonlySet<string> = new Set(['s3:dataaccesspointarn', 'aws:sourcearn']);
 
 function restricts(condition: Condition): boolean {

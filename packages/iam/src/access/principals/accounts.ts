@@ -4,7 +4,6 @@ import type { AccountRecord } from '@azimuth/records';
 /** An account, with the fields that are shown for owners and grantees. */
 export type Account = Omit<AccountRecord, 'createdMs' | 'isDeclared'>;
 
-/** Looks up the cluster's accounts by account id, canonical id or email address. */
 export interface AccountDirectory {
   byAccountId(accountId: string): Account | null;
   byCanonicalId(canonicalId: string): Account | null;

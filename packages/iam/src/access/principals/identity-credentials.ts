@@ -27,7 +27,7 @@ import type { SessionContent } from './session-token';
 
 /** Maximum cached credentials. The cache is cleared when it is full. */
 const CACHED_MAX = 4_096;
-/** Characters of a secret key's hash that a session token holds, to detect the key's rotation. */
+/** Length of the secret key hash in an encrypted session token, which detects key rotation. */
 const SECRET_HASH_LENGTH = 12;
 
 export interface IdentityCredentialOptions {
@@ -51,7 +51,7 @@ export function identityCredentialStore(options: IdentityCredentialOptions): Cre
   const names = new WeakMap<Principal, Parameters<CredentialStore['lookup']>>();
   const lookup: CredentialStore['lookup'] = (accessKeyId, sessionToken) => {
     const latest = options.revocations();
-    // Clear the credential cache whenever the revocations may have changed.
+    // Unrelated changes also replace the revocation map. Keep the cache if the map stays empty.
     const mayBeRevoked = latest !== revocations && latest.size + revocations.size > 0;
     if (view.identities() !== snapshot || mayBeRevoked || found.size >= CACHED_MAX) {
       [snapshot, revocations] = [view.identities(), latest];

@@ -31,9 +31,8 @@ export function revokedKeyIds(record: RevocationRecord | undefined): string[] {
 
 /**
  * Returns the entries that record a principal as the creator of a new credential, so that revoking
- * the principal revokes the credential too. Each entry's `generation` is the number of the
- * principal's past revocations that are no longer in force; the credential is exempt from those.
- * Omit `revocations` for a session from release 1.0.
+ * the principal revokes it too. The credential is exempt from the principal's first `generation`
+ * revocations: all so far, except a current suspension. Omit `revocations` for a 1.0 session.
  */
 export function ownLineage(entityId: string, claims: Claims, revocations?: Revocations): Lineage {
   const subject = subjectOf(claims)?.[1];

@@ -181,8 +181,7 @@ export class Authenticator {
   /**
    * Verifies the Signature Version 2 of a POST upload's policy, and returns the signer.
    *
-   * @throws S3Error InvalidRequest if SigV2 is disabled; InvalidAccessKeyId, SignatureDoesNotMatch,
-   *   …
+   * @throws S3Error InvalidRequest (SigV2 is off), InvalidAccessKeyId, SignatureDoesNotMatch, …
    */
   authenticatePolicyV2(signed: SignedPolicyV2, nowMs: number): Principal {
     if (this.#options.refusesPresignedV2 === true) throw unsupportedMechanism();

@@ -16,7 +16,6 @@ const ANY_REGION = /^[ -~]{0,64}$/;
 export interface ExpectedScope {
   readonly service: string;
   readonly region: string;
-  /** Further regions that a signature may name, besides `region`. */
   readonly otherRegions: readonly string[] | 'any';
 }
 

@@ -17,7 +17,6 @@ export interface SignedRequest {
   /** Lower-case names of the signed headers, in signing order. */
   readonly signedHeaders: readonly string[];
   readonly signatureHex: string;
-  /** Lifetime of a presigned URL. */
   readonly expiresSeconds: number | null;
 }
 

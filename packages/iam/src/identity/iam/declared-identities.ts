@@ -130,7 +130,6 @@ const documentSchema = z
 export type DeclaredIdentities = z.infer<typeof documentSchema>;
 export type DeclaredAccount = z.infer<typeof account>;
 
-/** Derives the canonical id for accounts that do not choose one. */
 function canonicalIdOf(accountId: string): string {
   return createHash('sha256').update(`azimuth account\n${accountId}`).digest('hex');
 }
@@ -202,7 +201,10 @@ function requireReferences({ accounts }: DeclaredIdentities): void {
   }
 }
 
-/** True if a policy is built in, or declared for this account in the identities file. */
+/**
+ * True if a policy is built in, or declared for this account in the identities file. One created
+ * through the IAM API does not count, because it may be deleted before the next reload.
+ */
 function isKnownPolicy(arn: string, { id, managedPolicies }: DeclaredAccount): boolean {
   if (builtInPolicies().some((policy) => policyArn(policy) === arn)) return true;
   return managedPolicies.some(

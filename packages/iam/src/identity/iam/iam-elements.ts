@@ -76,7 +76,7 @@ export function policyVersionElements(
   ];
 }
 
-/** An entry in a list of attached policies. */
+/** Renders an entry in a list of attached policies. */
 export function attachmentElements(arn: string, account: AccountIdentities): Children {
   return [
     textElement('PolicyName', account.policy(arn)?.policyName ?? ''),

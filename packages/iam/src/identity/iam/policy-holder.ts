@@ -77,7 +77,6 @@ export class HolderKind<Kind extends HolderName> {
     return [name, fields] as const;
   }
 
-  /** Builds the ListUsers, ListGroups or ListRoles action. */
   listAction(
     render: (holder: IdentityRecords[Kind], account: AccountIdentities) => Children,
   ): IamAction {

@@ -127,7 +127,7 @@ const createGrant = kmsAction(
   },
 );
 
-/** The KMS API actions for key policies and grants. */
+/** KMS actions for key policies and grants. Grants apply at once, without a grant token. */
 export const KEY_POLICY_ACTIONS: KmsActions = {
   GetKeyPolicy: kmsAction({ KeyId, PolicyName }, async (input, call) => ({
     PolicyName: input.PolicyName,

@@ -30,7 +30,7 @@ export interface IdentityImportOptions {
    * identities that were imported earlier under this name and are missing from the new export.
    */
   readonly source: string;
-  /** The access key that fetched the export from MinIO. Helps to identify MinIO's root user. */
+  /** The key that fetched the export. If absent, MinIO root's service accounts are skipped. */
   readonly sourceAccessKey?: string;
   /**
    * Persists hashes of each state in which this run may leave the imported identities, so that a

@@ -77,7 +77,7 @@ export const COUNTERPARTS: readonly Counterpart[] = [
   },
 ];
 
-/** Valid MinIO actions for which MinIO checks the form without `Version` to allow a request. */
+/** MinIO actions that grant nothing, as MinIO checks the form without `Version` instead. */
 export const IDLE_ACTIONS: readonly string[] = [
   'GetObjectVersion',
   'DeleteObjectVersion',

@@ -23,7 +23,6 @@ export interface MinioIdentities {
   /** The names of the policies attached to each user, by user name. */
   readonly userPolicies: Entries<readonly string[]>;
   readonly groupPolicies: Entries<readonly string[]>;
-  /** Notes on the parts of the export that cannot be imported. */
   readonly notes: readonly ImportNote[];
 }
 

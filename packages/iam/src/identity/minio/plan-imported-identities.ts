@@ -51,7 +51,7 @@ type Kind = 'user' | 'group' | 'policy';
 type Imported = UserRecord | GroupRecord | PolicyRecord | AccessKeyRecord;
 
 const NAME_RULES = { user: USER_NAME, group: GROUP_NAME, policy: POLICY_NAME };
-/** Inline policy added on import: "deny all" for a disabled user, "allow all S3" for root. */
+/** Inline policy added on import: "deny all" for a blocked user, "allow all S3" for root. */
 const STATE_POLICY = 'minio-import';
 
 /** Returns the changes that make the imported identities match their source; none when they do. */

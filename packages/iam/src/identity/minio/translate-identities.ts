@@ -127,7 +127,8 @@ function holdersOf(identities: MinioIdentities, attached: Attached, report: Repo
 
 /**
  * Infers the name of MinIO's root user, which the IAM export omits. It is the owner of `key`, the
- * access key that fetched the export, unless that owner is an ordinary user.
+ * access key that fetched the export, unless that owner is an ordinary user. Do not infer it from
+ * other service accounts: their unlisted parent may be a former root user that has no rights.
  */
 function rootOf({ users, serviceAccounts }: MinioIdentities, key: string | undefined) {
   const name = serviceAccounts.has(key ?? '') ? serviceAccounts.get(key ?? '')?.parent : key;

@@ -43,9 +43,8 @@ export interface Translation {
 }
 
 /**
- * Translates a MinIO policy of a user or IAM group, or a service account's session policy. A
- * session policy always yields a single document. An unreadable policy becomes one that denies
- * everything.
+ * Translates a MinIO policy of a user or IAM group, or a service account's session policy, which
+ * always yields a single document. An unreadable policy becomes one that denies everything.
  */
 export function translatePolicy(document: unknown, kind: 'user' | 'session'): Translation {
   const problems = new Set<string>();

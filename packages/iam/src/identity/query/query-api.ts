@@ -152,9 +152,7 @@ function targetsOf(parameters: QueryParameters): Readonly<Record<string, string 
 
 const TEXT_XML = { 'content-type': 'text/xml' };
 
-/**
- * Returns the service that the signature names. The signature is verified later, for that service.
- */
+/** Returns the service that the signature names. It is verified later, for that service. */
 function scopeServiceOf(head: RequestHead): string | null {
   const signature = parseSignature(head);
   return signature.kind === 'v4' ? signature.signed.scope.service : null;

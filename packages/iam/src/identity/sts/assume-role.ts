@@ -109,7 +109,7 @@ export const assumeRoleWithWebIdentity: StsAction = async (call) => {
   ];
 };
 
-/** The new session's `sts:SourceIdentity`. If the caller's session has one, it cannot change. */
+/** The new `sts:SourceIdentity`. It is inherited, so role chaining cannot evade a Deny on it. */
 function sourceIdentityOf({ caller, parameters }: StsCall): string | null {
   const inherited = caller.session?.claims['sts:SourceIdentity'] ?? null;
   const asked = parameters.optionalText('SourceIdentity', SESSION_NAME) ?? inherited;
@@ -167,7 +167,7 @@ function trustsCaller(sources: TrustSources): boolean {
   });
 }
 
-/** True if the role's trust policy allows an OIDC token. Does not check the token's signature. */
+/** True if the role's trust policy allows an OIDC token, which must already be verified. */
 function trustsProvider(url: string, token: UnverifiedToken, sources: TrustSources): boolean {
   const { role, action } = sources;
   const names = webIdentityNames(oidcProviderArn({ accountId: role.accountId, url }));

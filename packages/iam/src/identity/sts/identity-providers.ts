@@ -76,8 +76,7 @@ export class IdentityProviders {
   }
 
   /**
-   * Returns the issuer of a token, with its keys, or null when neither the settings nor the account
-   * have it.
+   * Returns a token's issuer with its keys, or null if neither settings nor account have it.
    *
    * @param accountId the account of the role to assume.
    * @throws QueryError IDPCommunicationError

@@ -15,7 +15,7 @@ const KEPT_MS = 24 * 3_600_000;
 const ATTEMPTS_AT_ONCE = 3;
 const ATTEMPT_INTERVAL_MS = 30_000;
 const ISSUERS_MAX = 1_024;
-/** Most concurrent signing key fetches per account, so that no account can starve the others. */
+/** Most concurrent key fetches per account, so that none starves others or the DNS threads. */
 const FETCHES_MAX = 2;
 const FETCHES_WAITING_MAX = 64;
 

@@ -39,7 +39,7 @@ const KEYS_IN_FLIGHT_MAX = 128;
 /** How many keys a bucket's import may advance beyond its oldest unfinished key. */
 const KEYS_AHEAD_MAX = 20_000;
 const PAGE_RECORDS = 100;
-/** Some stores omit keys at page boundaries, so each scan of a bucket uses another page size. */
+/** Page sizes for scans by folder. They vary, as some stores omit keys at page boundaries. */
 const FOLDER_PAGE_SIZES = [997, 953, 907, 859, 811];
 const UNTRACKED =
   'too many keys are listed out of order to tell whether the listing of all versions omits one';
@@ -83,7 +83,8 @@ export async function runTimeSlice(
   let pass = passOf(record, clock.wallMs());
   const atStart = pass;
   const audit = new ListingAudit(pass);
-  // Saving clears the recorded `failure` only once the import has advanced or finished its scan.
+  // Clear the recorded `failure` only once the import has advanced or finished its scan, because an
+  // error such as a full disk can take a while to recur.
   const save = (change: Partial<BucketImport>) =>
     documents.change(bucket, (now) => ({
       ...change,
@@ -272,7 +273,7 @@ async function* keyTasks(
     return outcome;
   };
   const syncListed = async (key: string, view: KeyView) => {
-    // On the first pass, a key that we lack is new, so skip looking up earlier import attempts.
+    // On the first pass, skip reading a new key's import state. A rejected write retries with it.
     if (isFirst && view.here.length === 0) return sync(key, view);
     const record = await recordOf(work, locateObject(bucket, key, context));
     // Skip a key whose import failed before, if the digest (`stamp`) of its source versions is

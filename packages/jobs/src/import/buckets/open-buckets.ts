@@ -108,7 +108,7 @@ export function bucketNote(name: string, problem: string): ImportNote {
   return { subject: `bucket ${name.slice(0, 255)}`, problem: boundedLines([problem]).join() };
 }
 
-/** Ends the import of a bucket permanently. After a crash at any step, the next call completes it. */
+/** Permanently ends a bucket's import. After a crash at any step, a new call completes it. */
 export async function closeBucket(
   { metadata, view, documents }: Pick<Opening, 'metadata' | 'view' | 'documents'>,
   name: string,

@@ -117,10 +117,7 @@ function policyOf(
   return translated.policy ?? null;
 }
 
-/**
- * Tests whether the MinIO source allows every CORS origin, by sending a made-up one. If so, returns
- * an equivalent allow-all configuration for the imported bucket; otherwise null.
- */
+/** Probes MinIO with a made-up CORS origin. Returns `OPEN_CORS` if it is allowed, or null. */
 async function minioCors(
   source: SourceStore,
   bucket: string,

@@ -196,7 +196,7 @@ function assignPositions(
   let [below, floor] = [0, 0];
   for (const slot of slots.toReversed()) {
     if (slot.head === undefined) {
-      // The source's current version, `slots[0]`, must sort above the newest imported one, `top`.
+      // The source's current version must sort above all imported ones, even those deleted there.
       if (slot === slots[0] && top !== undefined) below = Math.max(below, positionOf(top));
       const timeMs = Math.max(POSITION_MS_MIN, Math.min(slot.entry.lastModifiedMs, nowMs));
       slot.position = Math.max(Math.floor(timeMs) * POSITIONS_PER_MS, below + 1);

@@ -71,7 +71,7 @@ export interface SyncOptions {
   /** True to delete an imported version once two syncs have found it missing at the source. */
   readonly mayRemove?: boolean;
   readonly mayGoBack?: boolean;
-  /** True if a client request caused the sync. No problem report is then stored for the key. */
+  /** True if a client caused the sync. Problems are then not stored, as it can name any key. */
   readonly isForClient?: boolean;
 }
 
@@ -348,8 +348,8 @@ function problemOf(error: unknown): string {
 }
 
 /**
- * True if an imported version's attributes must be updated from the source store. If a client has
- * changed our copy, it is updated only when the source has a stronger Object Lock.
+ * True if an imported version's attributes lag those at the source store. If a client has changed
+ * our copy's attributes, only a stronger Object Lock at the source counts.
  */
 function isBehind(head: VersionHead, wanted: SourceAttributes): boolean {
   if (head.changed === undefined) return !hasAttributes(head, wanted);

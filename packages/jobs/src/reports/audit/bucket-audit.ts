@@ -47,7 +47,7 @@ const FILE_LENGTH_MAX = 8 * MIB;
 /**
  * Size limits, in JSON characters, for an audit's lists of who can access each bucket. The limit of
  * a response or report is split equally among accounts, and an account's share among its buckets,
- * so one large policy cannot crowd out others.
+ * so one large policy cannot crowd out others. A response gets less, as it is held in memory.
  */
 const REACH_LENGTH_MAX = {
   bucket: 4 * MIB,

@@ -33,7 +33,7 @@ interface LogFile {
   sizeBytes: number;
   /** When the file must be delivered, by the monotonic clock. */
   dueMs: number;
-  /** The log file's S3 key, set at the first delivery attempt. No lines are added after that. */
+  /** S3 key, set at the first delivery attempt. It freezes the file: retries are idempotent. */
   key?: string;
 }
 

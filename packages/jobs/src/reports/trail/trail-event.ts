@@ -30,7 +30,10 @@ export function isReadOnly({ operation, notes }: ServedRequest): boolean {
   return notes.isReadOnly ?? READS.test(operation);
 }
 
-/** True for a successful `ProbeAuditTrail` call, which tests audit logging and is not logged. */
+/**
+ * True for a successful `ProbeAuditTrail` call, with which a verifier tests audit logging. It is
+ * not logged, because that would add a file that the verifier's copy of the trail lacks.
+ */
 export function isTrailProbe(operation: string, errorCode: string | undefined): boolean {
   return operation === 'ProbeAuditTrail' && errorCode === undefined;
 }

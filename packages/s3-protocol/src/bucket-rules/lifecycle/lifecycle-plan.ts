@@ -33,7 +33,7 @@ export interface LifecycleAction extends RuleDate {
   readonly condition: LifecycleCondition;
 }
 
-/** A version and its lifecycle actions. An action blocked indefinitely has `dueMs` Infinity. */
+/** A version's lifecycle actions. `dueMs` is Infinity during a lock hold or replication. */
 export interface PlannedVersion {
   readonly head: VersionHead;
   readonly actions: readonly LifecycleAction[];
@@ -164,7 +164,7 @@ export class LifecyclePlanner {
   #ofClass(head: VersionHead, nowMs: number): LifecycleAction[] {
     if (isMonitored(head)) return this.#ofTiers(head, nowMs);
     if (!isArchived(head) || head.transitionedMs !== undefined) return [];
-    // A PUT to an archive class (S-11) skips compression. A transition to the same class does it.
+    // To be fast, a PUT to an archive class skips compression. This transition does it (S-11).
     const effect = { kind: 'transition', storageClass: head.storageClass } as const;
     return [{ rule: NO_RULE, dueMs: head.lastModifiedMs, effect, condition: ANYWHERE }];
   }

@@ -8,7 +8,7 @@ export const LOCK_MODE = 'x-amz-object-lock-mode';
 export const LOCK_UNTIL = 'x-amz-object-lock-retain-until-date';
 export const LEGAL_HOLD = 'x-amz-object-lock-legal-hold';
 export const EVENT_HOLD = 'x-amz-object-lock-event-hold';
-/** Object Lock headers for how long a version stays locked after its hold is released. */
+/** Headers for how long a version stays locked after its `EventHold` is released, by unit. */
 export const EVENT_HOLD_PERIOD = {
   Days: 'x-amz-object-lock-event-hold-duration-days',
   Years: 'x-amz-object-lock-event-hold-duration-years',

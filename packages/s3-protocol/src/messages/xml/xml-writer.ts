@@ -4,7 +4,7 @@ const XSI_NAMESPACE = 'http://www.w3.org/2001/XMLSchema-instance';
 const CONTROL_NAMESPACE = 'http://awss3control.amazonaws.com/doc/2018-08-20/';
 export const XML_DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n';
 
-/** Rendered XML, whose text is already escaped. */
+/** Escaped XML. Only this module and listings create it, so text is escaped exactly once. */
 export interface XmlFragment {
   readonly xml: string;
 }

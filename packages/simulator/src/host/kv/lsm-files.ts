@@ -14,7 +14,6 @@ import {
 } from './kv-format';
 import type { Change, VersionEdit } from './kv-format';
 
-/** The files that the engine owns. */
 export const ENGINE_FILE = /^(CURRENT|LOG|MANIFEST-\d+|\d+\.(log|ldb|dbtmp))$/;
 
 /**

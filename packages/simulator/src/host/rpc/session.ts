@@ -65,7 +65,7 @@ export class Session {
     }
   }
 
-  /** Schedules a keepalive ping. Pings are simulated only while a fault affects the connection. */
+  /** Schedules a ping, but only while a fault affects the connection. Call it when one begins. */
   keepAlive(): void {
     if (this.#cancelTimer !== null || !this.#mayPing() || !this.#connection.isImpaired) return;
     const { pingIntervalMs } = this.#options;

@@ -194,7 +194,10 @@ function renderRule({ id, kind, arn, events, prefix, suffix }: NotificationRule)
   ]);
 }
 
-/** Tests each notification target (N-4), and starts queuing the bucket's events for it. */
+/**
+ * Tests each notification target (N-4), and subscribes it to the bucket's events. Call it before
+ * storing the configuration, so that no event is missed.
+ */
 async function openTargets(
   configuration: NotificationConfiguration | null,
   bucket: BucketRecord,

@@ -20,9 +20,8 @@ export const putObjectAcl: Operation = {
     const { head } = await requireVersion(location, query, request, context);
     const aclFor = await readRequestedAcl(request, bucket, 'object', context);
     const changeOf = (found: VersionHead | null): VersionChange => {
-      // The ACL depends on the version's owner, so pin the update to the version that we read, by
-      // id and `sequence` (V-23). The id alone is not enough: a new version may reuse the id
-      // `null`.
+      // The ACL depends on the version's owner, so pin the update to the version that we read
+      // (V-23). That needs its `sequence` too, because a new version may reuse the id `null`.
       const { owner, sequence, ...version } = found ?? head;
       const acl = storedAcl(aclFor(owner), owner);
       return { versionId: version.versionId, sequence, acl };

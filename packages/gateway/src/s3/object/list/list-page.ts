@@ -19,8 +19,8 @@ import { requirePointInTime } from '../../point-in-time';
 import type { S3Request } from '../../request';
 
 /**
- * A listing asks each metadata shard for its expected share of the page's keys, plus a margin of
- * this many standard deviations. The margin is too small in about one query in a thousand.
+ * A listing asks each index group for its expected share of the page's keys, plus a margin of this
+ * many standard deviations. The margin is too small in about one query in a thousand.
  */
 const SHARE_DEVIATIONS = 3;
 
@@ -111,9 +111,8 @@ async function listPageAt(
 }
 
 /**
- * Lists one page of versions and delete markers (V-14). Asks every partition of the object index
- * for a full page, since one key's versions could fill it. Asks each only once, so that a key's
- * versions come from one consistent snapshot.
+ * Lists one page of versions and delete markers (V-14). Asks each index group for a full page, as
+ * one key's versions could fill it, and only once, so that they come from one consistent snapshot.
  */
 export async function listVersionPage(
   bucket: BucketRecord,

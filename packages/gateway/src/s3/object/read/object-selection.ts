@@ -10,7 +10,6 @@ import { parsePartNumber } from '../../multipart/part-number';
 export interface ObjectSelection {
   readonly status: 200 | 206;
   readonly range: ByteRange;
-  /** The selection's response headers: length, range, parts count and checksum. */
   readonly headers: Readonly<Record<string, string>>;
 }
 

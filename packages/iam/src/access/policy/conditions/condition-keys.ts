@@ -147,7 +147,7 @@ const RESOURCE_TAG = /^(?:aws|iam):resourcetag\//;
 const BOUNDED_ACTION =
   /^iam:(?:(?:Put|Delete|Attach|Detach)(?:User|Role)Policy|(?:Get|Delete)Role|Update\w*Role\w*)$/;
 
-/** True for a lower-case condition key that is evaluated for all S3 operations, not just some. */
+/** True for a lower-case condition key that is evaluated for all operations, not just some. */
 export function isRequestKey(key: string): boolean {
   return (
     READERS.has(key) ||

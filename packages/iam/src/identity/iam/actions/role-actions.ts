@@ -84,7 +84,8 @@ export const ROLE_ACTIONS: IamActions = {
 };
 
 /**
- * Validates a trust policy, and returns its stored form. Accounts that it names need not exist.
+ * Validates a trust policy, and returns its stored form. It may name an account that does not exist
+ * yet, which is safe because no other account will get that id.
  *
  * @throws S3Error MalformedPolicy, also for users and roles that do not exist.
  */
