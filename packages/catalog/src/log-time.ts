@@ -36,8 +36,8 @@ export interface LogTime {
    */
   readonly trustedMs: number;
   /**
-   * The time for version ids. It ignores forward clock jumps: since it must never decrease,
-   * following a wrong jump would leave it stuck in the future.
+   * The time for version ids. It ignores forward clock jumps: a key's ids never step back, so
+   * following a wrong jump would leave them stuck in the future.
    */
   readonly orderMs: number;
   /** A monotonic clock for ages. To resist clock jumps, each log entry adds at most a minute. */

@@ -57,6 +57,7 @@ export function isStale(own: Handshake, other: Handshake): boolean {
 /**
  * True if the local node (`own`) has provably lost entries of the `root` Raft log: a peer remembers
  * it with a longer log, or no responding node reaches `seen`, a position that this server once saw.
+ * Those entries may then exist only on a voter that is down, so the node must wait for it.
  */
 export function hasForgotten(
   own: Handshake,

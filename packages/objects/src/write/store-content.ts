@@ -99,7 +99,10 @@ export async function commitOrDiscard<Result>(
   }
 }
 
-/** True when a commit that failed with this error will never take effect. */
+/**
+ * True when a commit that failed with this error will never take effect, so its blobs can be
+ * deleted. An S3Error is a refusal, such as for a withdrawn permission or an exhausted quota.
+ */
 export function isCertainRefusal(error: unknown): boolean {
   return (
     error instanceof S3Error ||

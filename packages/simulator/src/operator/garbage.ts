@@ -44,6 +44,8 @@ export const DELETE_DURING_OUTAGE = procedure({
 export async function checkNoLeak(admin: RegionAdmin): Promise<void> {
   const { servers } = admin.region;
   await admin.ensure('ConfigureBackups', { everyMinutes: 0 });
+  // With a shortened day, each audit report overwrites the last one, which keeps making garbage.
+  await admin.ensure('RemoveAuditReport', {});
   await releaseGarbage(admin);
   await closeWindows(admin);
   await deleteCanaries(admin, FIRST_CANARIES);

@@ -60,7 +60,8 @@ export function done(...changes: readonly IdentityChange[]): IamOutcome {
  *
  * @param timeMs when the key or policy is created. A revocation covers only what was created since
  *   a given time; null makes it apply whatever that time is.
- * @throws QueryError LimitExceeded if there are too many principals to store them all
+ * @throws QueryError LimitExceeded for too many principals. Truncating the chain instead would let
+ *   the key or policy survive the revocation of a dropped principal.
  */
 export function derivedBy(call: IamCall, timeMs: number | null): { lineage?: Lineage } {
   const { lineage = [] } = call.caller;
