@@ -17,7 +17,7 @@ export interface ClockReading {
   readonly wallMs: number;
   /** Wall time without jumps: an earlier wall clock reading plus the monotonic time since. */
   readonly steadyMs: number;
-  /** Starts at 1, and increases whenever a wall clock jump has lasted long enough to be trusted. */
+  /** 1 plus the number of wall clock jumps accepted as correct. Only those can lower `steadyMs`. */
   readonly epoch: number;
   /**
    * True if `wallMs` has been ahead of the time predicted by the monotonic clock ever since
@@ -40,7 +40,7 @@ export interface LogTime {
    * following a wrong jump would leave them stuck in the future.
    */
   readonly orderMs: number;
-  /** A monotonic clock for ages. To resist clock jumps, each log entry adds at most a minute. */
+  /** A monotonic clock for ages, not dates. To resist jumps, an entry adds at most a minute. */
   readonly elapsedMs: number;
   /** A blob that was created before this time may have been collected, and cannot be committed. */
   readonly blobFenceMs: number;

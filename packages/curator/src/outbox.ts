@@ -71,7 +71,7 @@ export async function acknowledge(
   await metadata.index(indexGroup, 'AcknowledgeOutbox', { ids }, { signal });
 }
 
-/** Maps each item's blob id to the index record that references it, or to null if none does. */
+/** Maps blob ids to their metadata references. Null means unreferenced; no entry, unknown. */
 export function resolveBlobs(
   { metadata, view, signal }: CuratorContext,
   items: readonly { readonly blob: { readonly blobId: string } }[],

@@ -56,7 +56,7 @@ export class SyncedLogs {
 
   /**
    * Call after LevelDB opens: searches its `LOG` text file for reports of skipped WAL data. This
-   * detects a WAL file that failed to open, and corruption in one for which we saved no checksum.
+   * detects a WAL file that failed to open and, if there is no `SYNCED` file, corrupt records.
    *
    * @throws StoreError STATE_CORRUPT
    */
@@ -85,7 +85,7 @@ export class SyncedLogs {
       await draft.datasync();
     });
     await this.#files.rename(`${path}.draft`, path);
-    // Makes the rename durable, and with it the directory entries of new log files.
+    // Makes the rename durable, and also the directory entries of new log files.
     await this.#files.syncDirectory(this.#directory);
     this.#synced = synced;
   }

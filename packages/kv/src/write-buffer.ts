@@ -46,7 +46,7 @@ export class WriteBuffer {
     this.#capacityBytes = limits.minBytes;
   }
 
-  /** LevelDB's `writeBufferSize`: high enough that this class flushes before LevelDB would. */
+  /** LevelDB's `writeBufferSize`. It is fixed while open, so it exceeds our largest buffer. */
   static backstopBytes({ minBytes, maxBytes = minBytes }: WriteBufferLimits): number {
     return Math.ceil(BACKSTOP_FACTOR * Math.max(minBytes, maxBytes));
   }

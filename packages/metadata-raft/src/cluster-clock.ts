@@ -16,7 +16,7 @@ interface ClusterClockOptions extends Omit<MajorityClockOptions, 'voters' | 'onT
   readonly logger: Logger;
 }
 
-/** A metadata node's time source. It trusts a wall clock jump only after `clockHoldMs`. */
+/** A metadata node's clock. It trusts a wall clock jump after `clockHoldMs`, or `accept`. */
 export class ClusterClock {
   readonly majority: MajorityClock;
   readonly #steady: SteadyClock;

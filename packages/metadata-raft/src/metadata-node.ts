@@ -299,8 +299,8 @@ export class MetadataNode {
       openSnapshotDisk: (group) => openSnapshotDisk(options, group),
       children: {
         initial: initialGroups(options, root.commands),
-        // Keep a local replica of a newly split-off index group for as long as the root group has
-        // no record of which nodes should host it.
+        // If this node missed a split, create a replica of the new index group only while the root
+        // group has not yet recorded which nodes should host it.
         isWanted: (group) => !required(node, 'node').#recordedGroups().includes(group),
         open: (...child) => required(node, 'node').#openIndex(...child),
         onAdded: (name, group) => required(node, 'node').#addIndex(name, group),

@@ -72,7 +72,7 @@ export function markStatesCorrupt({ files, dataDirectory, logger }: NodeStorageO
 }
 
 /**
- * After a crash, deletes a Raft group's LevelDB if a snapshot and the log from `logStart` can
+ * After a crash, deletes an index group's LevelDB if a snapshot and the log from `logStart` can
  * rebuild it. It is written without fsync, so it would be discarded even after a LevelDB recovery.
  * Open the root group's LevelDB first: its lock proves that no other process uses these files.
  */

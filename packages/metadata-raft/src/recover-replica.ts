@@ -57,7 +57,7 @@ export interface StoppedReplica {
 export interface GroupEnd {
   readonly group: string;
   readonly directory: string;
-  /** The directory of a discarded replica whose log is longer, but ends in an older term. */
+  /** Directory of a discarded replica with a longer log of an older term: a possible fork. */
   readonly longerIn?: string;
   readonly index: number;
   /** The time of the last command; null when the log has none. */

@@ -4,7 +4,7 @@ import { StoreError } from '@azimuth/common';
 import { CLOCK_TOLERANCE_MS } from '@azimuth/records';
 import type { ClockJump } from '@azimuth/records';
 
-/** A larger shift of the wall clock against the monotonic clock counts as a clock jump. */
+/** The wall clock counts as stable while it shifts at most this far against monotonic time. */
 const DRIFT_MS_MAX = 10_000;
 /** 1 January 2020. An earlier date comes from a hardware clock that has lost its battery. */
 const PLAUSIBLE_SINCE_MS = 1_577_836_800_000;
@@ -90,7 +90,7 @@ export class SteadyClock {
    * Accepts a wall clock jump as correct, and sets this clock to the new time. Call it only on the
    * leader of the root Raft group, whose next log entry replicates the change.
    *
-   * @param expectedMs the time that the caller means to accept
+   * @param expectedMs the time to accept. Guards against readings from before a clock correction.
    * @throws StoreError PRECONDITION_FAILED if the wall clock differs from that, or is before 2020
    */
   accept(expectedMs: number): void {

@@ -145,6 +145,7 @@ async function commit<Name extends 'SetBucketConfiguration' | 'SetBucketVersioni
       const message = 'The account has used up its quota for bucket configurations.';
       throw new S3Error('TooManyConfigurations', {}, { message, cause: error });
     }
+    // The configuration document is the only argument that a client can make too large.
     if (hasCode(error, 'INVALID_ARGUMENT')) {
       throw new S3Error('MaxMessageLengthExceeded', {}, { cause: error });
     }

@@ -110,7 +110,7 @@ function needsVersion({ lastModifiedMs, sizeBytes }: DeleteConditions): boolean 
   return lastModifiedMs !== null || sizeBytes !== null;
 }
 
-/** True if a delete's conditions test the ETag, size or time, and so need read permission. */
+/** True if a delete's conditions reveal the ETag, size or time, and so need read permission. */
 function isComparison(conditions: DeleteConditions): boolean {
   const tags = conditions.ifMatch;
   return needsVersion(conditions) || (tags !== null && !tags.includes('*'));

@@ -31,7 +31,7 @@ export function isLossAccepted(map: ClusterMap, group: PlacementGroup): boolean 
 
 /**
  * True for a one-zone placement group that was emptied, or whose loss an operator has accepted.
- * Health reports omit it: it holds no data, and may stay degraded if its zone never returns.
+ * Health reports omit it: it protects no data, and may stay degraded if its zone never returns.
  */
 export function isVacant(map: ClusterMap, group: PlacementGroup): boolean {
   const { interim, zone, state, backfill } = group;

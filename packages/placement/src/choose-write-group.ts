@@ -174,7 +174,7 @@ const LEAVING_RANK = 1;
 const REDUCED_RANK = 2;
 const SLOT_OUT_RANK = 4;
 const OTHER_KIND_RANK = 1_000;
-/** Makes a write of a large single-zone blob prefer erasure-coded groups to replicated ones. */
+/** Penalty for replicating a large one-zone blob. It is below that for using another zone. */
 const COPIES_RANK = 2;
 const OTHER_ZONE_RANK = 4;
 const ONE_ZONE_SLOT_OUT_RANK = 8;
@@ -197,7 +197,8 @@ function writeRank(
   });
   const slotsOut = group.slots.length - usable.length;
   if (choice.fullyWritableOnly === true && (slotsOut > 0 || group.isReduced)) return null;
-  // A multi-zone group with all disks usable always survives a zone loss, so skip that check.
+  // A multi-zone group with all disks usable survives a zone loss by construction, so skip that
+  // check here. The write itself still checks which shards were acknowledged.
   const isWritableAndSpread = slotsOut === 0 && group.zone === undefined;
   if (!isWritableAndSpread && !isZoneSafe(map, group, usable)) return null;
   const isLeaving = group.slots.some((diskId) => disks.leaving.has(diskId));

@@ -22,7 +22,7 @@ export function hasFormerProfile(
   return profile.k !== settings.erasureProfile.k || profile.m !== settings.erasureProfile.m;
 }
 
-/** True for a placement group whose blobs must be re-encoded with a new erasure profile. */
+/** True if a group's blobs must be re-encoded. A storage class's own groups are exempt. */
 export function isSuperseded(map: Pick<ClusterMap, 'settings'>, group: PlacementGroup): boolean {
   const { state, backfill, storageClass } = group;
   if (state !== 'sealed' || backfill !== null || storageClass !== undefined) return false;

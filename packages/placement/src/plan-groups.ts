@@ -256,11 +256,10 @@ function openNormal(
 
 /**
  * Returns the disks that are in far fewer placement groups than their fair share, by capacity, of
- * their failure domain. The planner creates groups until no such disk is left.
+ * their failure domain. New groups bring them into use at once, while moving shards takes time.
  *
  * A new group adds 1 to a disk's count, but up to `perDomainMax` to its domain's total. So a disk
- * might only ever reach 1 / `perDomainMax` of its share. The threshold is half of that, so planning
- * terminates.
+ * might only reach 1 / `perDomainMax` of its share. The threshold is half that, so planning ends.
  */
 function underusedDisks(
   domains: DisksByDomain,

@@ -80,7 +80,7 @@ export function isToBeEmptied({ zone, state, backfill }: PlacementGroup): boolea
   return zone !== undefined && state === 'sealed' && backfill === null;
 }
 
-/** True if a one-zone placement group due for evacuation has lost too many disks to be decoded. */
+/** True if a one-zone placement group due for evacuation has lost over m disks for good. */
 export function isLostInZone(map: ClusterMap, group: PlacementGroup): boolean {
   if (!isToBeEmptied(group)) return false;
   const kept = group.slots.filter((diskId) => !isGivenUp(map, diskId)).length;

@@ -21,7 +21,7 @@ export function isSameTopology(a: ClusterMap, b: ClusterMap): boolean {
   return isSameHardware(a, b) && a.groups === b.groups && a.usage === b.usage;
 }
 
-/** Caches values computed from a cluster map, across map versions with the same topology. */
+/** Caches values per cluster map topology, not per map: every bucket change makes a new map. */
 export class TopologyCache<Value> {
   readonly #entries = new WeakMap<
     ClusterMap['groups'],

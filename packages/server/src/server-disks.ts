@@ -78,8 +78,8 @@ export function withUnmounted(
     .map((path) => resolve(path))
     .filter((path) => !found.some((disk) => disk.path === path));
   const missing = missingDisks(kept.disks, found).map(({ path }) => path);
-  // If each missing disk's last path is still configured and holds no disk (`isInPlace`), report
-  // those paths as unmounted. Otherwise mount points changed, so report every path without a disk.
+  // If each missing disk's last path is still configured and vacant (`isInPlace`), report those
+  // paths. Otherwise mounts have changed, and any vacant path may be a missing disk's mount point.
   const isInPlace =
     new Set(missing.filter((path) => vacant.includes(path))).size === missing.length;
   const error = new StoreError('UNAVAILABLE', {

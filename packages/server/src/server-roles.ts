@@ -61,8 +61,8 @@ export class ServerRoles {
   /**
    * Starts all configured roles.
    *
-   * @param isNewSecret true if the cluster secret was just created. The server then cannot be a
-   *   wiped member of an existing cluster, and does not wait for such a cluster to contact it.
+   * @param isNewSecret true if the cluster secret was just created. No former peer can then reach
+   *   this server by RPC to report that it was wiped, so startup does not wait for such a call.
    * @throws StoreError ALREADY_EXISTS when a clone of this server runs; the errors of the roles
    */
   async start(isNewSecret = false): Promise<void> {

@@ -96,7 +96,7 @@ export class CheckedStore {
     this.#changes.set(name, { key, value, isReplacement: this.#reads?.get(name) != null });
   }
 
-  /** Like `put`, for a value that may differ between replicas. Divergence checks ignore it. */
+  /** Like `put`, but left out of `digest`, the hash of all changes that replicas compare. */
   putUnchained(key: Buffer, content: Uint8Array): void {
     this.#changes.set(key.toString('latin1'), { key, value: withChecksum(key, [content]) });
   }

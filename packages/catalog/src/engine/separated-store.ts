@@ -283,7 +283,7 @@ export class SeparatedStore implements KeyValueStore {
     }
   }
 
-  /** Writes `batch` atomically with the new size and live bytes of each changed value log file. */
+  /** Writes `batch` atomically with the new size and live bytes of each changed value file. */
   async #writeBase(batch: KeyValueOperation[]): Promise<void> {
     for (const file of this.#touched) {
       const value = Buffer.allocUnsafe(FILE_RECORD_BYTES);

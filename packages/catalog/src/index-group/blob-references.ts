@@ -73,7 +73,7 @@ export class BlobReferences {
     }
   }
 
-  /** Records new blobs, and queues repairs for those written with less than full redundancy. */
+  /** Records new blobs. Queues repair or re-striping for those that lack full redundancy. */
   add(data: Pick<CommittedData, 'blobs' | 'missing'>, owner: BlobOwner, nowMs: number): void {
     for (const blob of data.blobs) {
       this.own(blob, owner);

@@ -28,7 +28,7 @@ export class ExpiryQueue {
     this.#records.putRecord(this.#key(sequence), [expiresMs, recordKey]);
   }
 
-  /** Forgets the cached expiry time of the oldest entry, so it is read from the store again. */
+  /** Clears the cache. Call it when the store's content is replaced, such as by a snapshot. */
   reload(): void {
     this.#headExpiry = null;
   }

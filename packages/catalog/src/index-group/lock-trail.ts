@@ -93,7 +93,7 @@ export class LockTrail {
   }
 
   /**
-   * Counts a request that Object Lock denied. To bound the audit log, only the first
+   * Counts a request that Object Lock denied. To bound the audit log, only a version's first
    * `REFUSALS_IN_FULL` are logged, and then those whose count is a power of two (T4).
    */
   noteRefusal(decision: LockDecision, context: CommandContext): void {

@@ -33,7 +33,7 @@ export function withBytes(meter: Meter, bytes: number, nowMs: number): Meter {
   };
 }
 
-/** Adds `bytes` to a bucket's usage. @throws StoreError PRECONDITION_FAILED if `revision` is old */
+/** Adds a recount's correction. @throws StoreError PRECONDITION_FAILED if `revision` is old */
 export function corrected(
   meter: Meter,
   { revision, bytes }: IndexCommands['CorrectMeter']['args'],

@@ -15,7 +15,7 @@ export class PlacementGroupFences {
     this.#records = records;
   }
 
-  /** Raises the cluster map version that a writer needs to commit to this placement group. */
+  /** Raises the cluster map version needed to commit. Never lowers it, so replays are safe. */
   set({ pgId, mapVersion }: IndexCommands['FenceGroup']['args']): void {
     if (mapVersion <= this.#fenceOf(pgId)) return;
     this.#records.putRecord(keyOf(pgId), mapVersion);

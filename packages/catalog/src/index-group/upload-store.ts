@@ -65,7 +65,7 @@ export class UploadStore {
     this.#records.put(orderKey(at, upload), Buffer.from(String(changes)));
   }
 
-  /** Counts a write or delete of the key, so that its open uploads can detect the conflict. */
+  /** Counts a change of the key's current version, so its open uploads can detect a conflict. */
   noteKeyChange(at: KeyAddress): void {
     const [open, changes] = this.#activity(at);
     if (open > 0) this.#setActivity(at, [open, changes + 1]);

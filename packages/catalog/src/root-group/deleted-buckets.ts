@@ -91,8 +91,8 @@ function stripped(bucket: Deleted): Deleted {
 }
 
 /**
- * A deny-all policy, stored when a deleted bucket's own policy is dropped to free quota. With no
- * policy, undeleting the bucket could allow access that was denied before (D2).
+ * Replaces a deleted bucket's policy that is dropped to free quota, or undeleting it could allow
+ * access that was denied before (D2). The account root can always replace this policy (P-4).
  */
 function denyAll(name: string): string {
   const Resource = [`arn:aws:s3:::${name}`, `arn:aws:s3:::${name}/*`];

@@ -111,7 +111,7 @@ const UNWATCHED: readonly RootKind[] = [
 export class RootState {
   readonly counters: Counters;
   readonly quotas = new RootQuotas();
-  /** Index of the log entry being applied. Watchers see it as the version of the changes. */
+  /** `serialOf` the log entry being applied. Watchers see it as the version of the changes. */
   entryIndex = 0;
   /**
    * Log index of the last `MarkHistory` that this process applied. That no-op advances the root log

@@ -48,9 +48,9 @@ export function isBackupDue(
 }
 
 /**
- * Returns the metadata backups to keep. The newest one on the cluster's disks always stays. But if
- * it has expired and scheduled backups are off, the deleted object data that it refers to may be
- * garbage collected. If `catalog` is nearly full, only one backup per scheduled interval stays.
+ * Returns the metadata backups to keep. The newest one on the cluster's disks always stays, but
+ * once it has expired with scheduled backups off, it stops retaining deleted shards. If `catalog`
+ * is nearly full, backups that retain no shards are thinned to one per scheduled interval.
  *
  * @param elapsedMs cluster uptime. It measures age, so that a wall clock step expires no backup.
  * @param trustedMs wall time, used only to expire the oldest backup of a nearly full catalog

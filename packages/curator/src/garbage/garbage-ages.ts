@@ -4,7 +4,7 @@ import type { OutboxEntry } from '@azimuth/records';
 import type { CuratorContext } from '../curator-context';
 import { outboxPages } from '../outbox';
 
-/** Most observations of a deletion queue's end that are kept, to tell the age of its entries. */
+/** Most `Watermark`s kept per deletion queue. Dropping one only delays deletions. */
 const WATERMARKS_MAX = 32;
 
 /** When the deletion queue was seen to reach `lastId`, on both our clock and the leader's. */
@@ -21,7 +21,7 @@ interface Watermark {
 export class GarbageAges {
   readonly #watermarks = new Map<string, readonly Watermark[]>();
 
-  /** Returns the leading `entries` whose grace period before deletion has passed. */
+  /** Returns the leading `entries` past their deletion grace period, with `createdMs` corrected. */
   async due(
     context: CuratorContext,
     group: string,

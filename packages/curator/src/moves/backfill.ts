@@ -123,7 +123,7 @@ async function backfillPage(
   return rebuilt.filter((isProven) => !isProven).length;
 }
 
-/** True for a disk that is unreadable or had a failed fsync, so moving its shards is urgent. */
+/** True if a disk is unreadable or failed a write or fsync, so moving its shards is urgent. */
 export function hasFailed(map: ClusterMap, diskId: DiskId): boolean {
   return !isDiskReadable(map, diskId) || map.disks.get(diskId)?.state === 'fenced';
 }

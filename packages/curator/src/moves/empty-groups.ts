@@ -16,8 +16,8 @@ import { reportUnlistedBlobs } from './unlisted-blobs';
 const COPIES_IN_PARALLEL = 8;
 
 /**
- * Moves all blobs out of single-zone placement groups that are closed for writes. Prefers target
- * groups in the same zone, then in another zone, then multi-zone groups.
+ * Moves all blobs out of sealed single-zone placement groups, whose shards cannot leave the zone
+ * one by one. Prefers target groups in the same zone, then in another zone, then multi-zone groups.
  */
 export async function emptyGroups(context: CuratorContext, retries: RetrySchedule): Promise<void> {
   for (const group of context.view.map().groups.values()) {
@@ -54,7 +54,7 @@ async function emptyGroup(
   if (group.interim !== undefined) await confirmEmptied(context, group, departure.retries);
 }
 
-/** Moves a placement group's blobs to other groups. Returns 0 if no live blob is left. */
+/** Moves blobs to other placement groups. Returns how many that it saw may still be live here. */
 export async function moveBlobsOut(
   context: CuratorContext,
   group: PlacementGroup,

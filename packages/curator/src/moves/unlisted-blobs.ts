@@ -39,8 +39,8 @@ export async function reportUnlistedBlobs(
 
 /**
  * True if listing a placement group's disks may miss blobs, so that the metadata must be scanned
- * instead. That is so if all its readable disks have had an I/O error, or if it has only one disk,
- * since no other disk then lists a blob which that one lost.
+ * too. That is so if it has only one disk, or all its readable disks are fenced (read-only after a
+ * failed write). Otherwise a healthy disk lists the blobs that another one lost.
  */
 function isListingDoubtful(map: ClusterMap, { slots }: PlacementGroup): boolean {
   const readable = readableDisks(map, slots);

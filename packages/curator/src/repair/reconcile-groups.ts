@@ -21,7 +21,7 @@ const NARROWING = 8;
  * Anti-entropy: finds missing shards by comparing per-disk digests and listing the ranges that
  * differ. Checks a disk's placement groups when it comes back online, and all groups periodically.
  *
- * @param periodic limits how often to ask the metadata service which periodic checks are due
+ * @param periodic throttles the query for due periodic checks, which reads every check record
  */
 export async function reconcileGroups(
   context: CuratorContext,

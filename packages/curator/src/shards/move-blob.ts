@@ -9,8 +9,9 @@ import { deleteEverywhere } from '../garbage/collect-garbage';
 import { copyBlob } from './blob-copy';
 
 /**
- * Chooses a fully writable placement group to move a blob to, or null. A group with reduced
- * redundancy qualifies only if the blob was written while the cluster had a single zone.
+ * Chooses a fully writable placement group to move a blob to, or null. Unless the blob dates from
+ * when the cluster had one zone, the group has full redundancy and, if it spans zones, the kind
+ * (erasure or replica) for the blob's size. A single zone often has nodes only for replicas.
  *
  * @param oneZoneFrom if set, prefer groups that lie within a single zone, ideally this one
  * @param isAvoided true for a disk that must get no shard

@@ -132,6 +132,7 @@ async function rebuildAtNode(context: CuratorContext, rebuild: Rebuild): Promise
     for (const { shardIndex, code } of outcome.failedSources) {
       excluded.add(shardIndex);
       const diskId = group.slots[shardIndex];
+      // An overloaded node is serving its clients first, so do not report its disk as failed.
       const isBad = !['SHARD_NOT_FOUND', 'SHARD_CORRUPT', 'DISK_UNKNOWN', 'OVERLOADED'].includes(
         code,
       );

@@ -32,7 +32,7 @@ export async function recheckLost(
   return lost;
 }
 
-/** True if the blob is still in a placement group that is being evacuated. */
+/** True if the blob's placement group is being evacuated. Evacuation skips lost blobs. */
 function isLeftBehind({ view }: CuratorContext, { pgId }: BlobRef): boolean {
   const map = view.map();
   const group = map.groups.get(pgId);

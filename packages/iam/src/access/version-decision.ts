@@ -33,7 +33,7 @@ export class VersionDecision {
     this.#find = find;
   }
 
-  /** Runs a permission check on an S3 object, and keeps it to rerun if that object changes. */
+  /** Runs a permission check, and keeps it for `confirm` to rerun if the object changed. */
   require(check: PermissionCheck): Promise<void> | undefined {
     this.#checks.push(check);
     return check(this.#object);

@@ -8,9 +8,9 @@ const NICE_STEP = 10;
 let earlierThreads: ReadonlySet<number> | null | undefined;
 
 /**
- * Opens a LevelDB and lowers the CPU priority of its compaction thread, so that requests come first
- * on a busy machine. LevelDB has no option for this, so we force a flush, which starts the thread,
- * and call setpriority(2) on it. Nothing changes unless exactly one new thread appears.
+ * Opens a LevelDB and lowers the CPU priority of the compaction thread, so requests come first.
+ * LevelDB has no option for this. All stores of a process share the thread, so the first open
+ * starts it with a flush and calls setpriority(2), provided that exactly one thread appears.
  */
 export async function openWithLowPriority(database: {
   open(): Promise<void>;

@@ -38,7 +38,7 @@ export const FAILED_PROBE = 'it failed a probe';
 
 /** The longest that a flapping node must send uninterrupted heartbeats to be marked up again. */
 const HOLD_DOWN_MAX_MS = 60_000;
-/** How many of a storage node's recent restarts are ignored when deciding if it is flapping. */
+/** Recent restarts of a node that are not flapping, so a manual restart causes no delay. */
 const RESTARTS_FORGIVEN = 1;
 /** A failed probe is evidence of a dead node for this long: enough to outlast a Raft election. */
 const PROBE_VALID_MS = 1_500;
@@ -164,7 +164,7 @@ function isRestarting(input: ControlInput, sighting: NodeSighting): boolean {
 
 /**
  * How much longer a down node must send uninterrupted heartbeats before it counts as up (C3). The
- * required time is `steadyMs` after one outage, and doubles with each further one.
+ * required time is `steadyMs` after one outage, and doubles with each further one, up to a cap.
  */
 export function holdDownLeftMs(
   { downs, lastSeenMs, steadySinceMs, isOnlySuspected }: NodeSighting,

@@ -17,7 +17,7 @@ export function markStateClosed(files: FileSystem, dataDirectory: string): void 
   files.fsyncSync(dataDirectory);
 }
 
-/** Durably removes the clean-shutdown marker file, and returns whether it existed. */
+/** Durably removes the clean-shutdown marker; true if it existed. Call before any write. */
 export function takeStateClosed(files: FileSystem, dataDirectory: string): boolean {
   if (!files.existsSync(markPath(dataDirectory))) return false;
   files.rmSync(markPath(dataDirectory));

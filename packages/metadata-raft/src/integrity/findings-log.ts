@@ -6,7 +6,7 @@ const FINDINGS_MAX = 50;
 /** Minimum time between rebuilds of a replica. If it diverges sooner, rebuilding does not help. */
 const REBUILD_INTERVAL_MS = 10 * 60_000;
 
-/** Records the corruption that the metadata node has found since this process started. */
+/** Records corruption found by this process. Precautionary rebuilds are listed, not counted. */
 export class FindingsLog {
   readonly #clock: Clock;
   readonly #counts = new Map<Finding['problem'], number>();

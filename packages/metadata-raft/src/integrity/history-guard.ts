@@ -79,7 +79,10 @@ export interface HistoryGuardOptions {
  */
 export class HistoryGuard {
   readonly #options: HistoryGuardOptions;
-  /** Persists the root Raft group's applied position, to detect a rollback after a restart. */
+  /**
+   * Persists the root group's applied position to detect a rollback. The state machine cannot tell,
+   * because a crash resets it to the last snapshot.
+   */
   readonly #file: HistoryFile;
   readonly #kept: History;
   readonly #keptEnd: LogPosition;
@@ -89,13 +92,12 @@ export class HistoryGuard {
   readonly #loggedMessages = new Set<string>();
   readonly #forked = new Set<string>();
   readonly #progress: Map<string, number>;
-  /** Each index group's last committed entry. Persisted, to detect a later leader that lacks it. */
+  /** Each index group's last committed entry, for H5. Saved here, as Raft does not save it. */
   readonly #committed: Map<string, LogPosition>;
   readonly #stop = new AbortController();
   /**
-   * The startup task that learns how far the reachable peers' logs go, so that we vote for no
-   * candidate behind them (H3). Raft's usual comparison with our own log is not enough, as ours may
-   * have been restored from an old copy.
+   * The startup task that withholds our vote from candidates behind the reachable peers (H3). Raft
+   * compares only with our own log, which may be restored from an old copy. Null once done.
    */
   #electing: Promise<void> | null = null;
   /**
@@ -127,7 +129,7 @@ export class HistoryGuard {
     this.#rounds = new JobRunner(
       [
         { name: 'history', intervalMs: ROUND_MS, isDelayed: true, run: () => this.#runRound() },
-        // Handshakes get their own job, so a hung peer cannot delay the `history` job's writes.
+        // A separate job, so that a hung peer cannot delay saving the commit indexes to disk.
         {
           name: 'greetings',
           intervalMs: ROUND_MS,
@@ -325,7 +327,7 @@ export class HistoryGuard {
     const { root, logger } = this.#options;
     const isComplete = this.#isAlone() && root.group.status().isTermApplied;
     if (isComplete && !this.isFenced && !includes(this.#applied(), this.#seenAtStart)) {
-      // Our Raft log was rolled back, so stop serving clients. Peers can still reach this node.
+      // Our log was rolled back. Refuse clients, but stay reachable for peers with the entries.
       this.#fences.add('older-than-disks');
       const hint = 'restore the newer metadata, or run `azimuth server declare-lost history`';
       logger.error({ hint }, 'metadata is older than the disks of this server; not serving');

@@ -123,7 +123,7 @@ export function floorOf(
   const dropped = responses.map((response) => new Map(response.dropped).get(group) ?? committed);
   const known = [...logs.map((log) => log.committed), ...dropped].reduce(higherOf, committed);
   // A peer may not know yet that its last entries are committed, so `floor` must reach the end of
-  // its log. Learners and peers with a corrupt log (`canLead` is false) do not count.
+  // its log. Peers that cannot lead, such as learners and corrupt replicas, do not count.
   const ends = logs.filter(({ canLead }) => canLead).map(({ last }) => last);
   return { committed: known, floor: ends.reduce(higherOf, known) };
 }

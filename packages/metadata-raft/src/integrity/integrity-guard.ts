@@ -32,7 +32,7 @@ export interface IntegrityGuardOptions {
     MetadataDriver,
     'rebuildReplica' | 'isRunning' | 'verifyLog' | 'verifySnapshots' | 'verifyVotes'
   >;
-  /** The scrub period: all data on this node is read and verified once in this time. */
+  /** The scrub period: all of this node's metadata is read and verified once in this time. */
   readonly periodMs: number;
   readonly findings: FindingsLog;
   /** Returns the statuses of the other voters, omitting those that do not respond. */
@@ -139,7 +139,7 @@ export class IntegrityGuard {
       const tail = required(tails.get(endpoint.name), 'tail');
       const views = viewsOf(peers).filter(({ group }) => group === endpoint.name);
       const leaders = [...views, ...this.#ownView(endpoint)];
-      // A rebuild discards our log, so start one only if peers hold its entries.
+      // A rebuild discards our log, so peers must hold its entries. Startup checks that again.
       if (isHeldByOthers(nodeId, tail, leaders)) await this.#rebuild(endpoint.name);
     }
     this.#verdicts = verdicts;
@@ -230,7 +230,7 @@ export class IntegrityGuard {
     await driver.rebuildReplica(group);
   }
 
-  /** True, once per `periodMs`, if a Raft group is idle: its applied `index` has not changed. */
+  /** True once per period for an idle Raft group, where no new log entry starts a state scan. */
   #isIdleAndDue(name: string, index: number): boolean {
     const { clock, periodMs } = this.#options;
     const nowMs = clock.monotonicMs();

@@ -36,9 +36,9 @@ export interface GroupVote {
   readonly committed: LogPosition;
   /** The minimum last log position that a candidate needs for this node's vote. */
   readonly floor: LogPosition;
-  /** True once this node has regained any entries lost in a restart, and may vote normally. */
+  /** True once this node's log has reached `floor`, so Raft's usual voting rule suffices. */
   readonly isReached: boolean;
-  /** Unreachable voters that must answer before this node, restored from an old copy, votes. */
+  /** Unreachable voters that this rolled-back node awaits, with no timeout, before it votes. */
   readonly blockedBy: readonly string[];
 }
 

@@ -165,7 +165,7 @@ export class MembershipReconciler {
     await Promise.all(steps.slice(0, STEPS_MAX).map((step) => this.#take(step, state.nodes)));
   }
 
-  /** Returns the nodes that this process has seen unresponsive for at least `nodeGraceMs`. */
+  /** Returns the nodes seen unresponsive for `nodeGraceMs` since this node became root leader. */
   #goneOf(unresponsive: readonly MetadataNodeEntry[]): Set<string> {
     const { clock, nodeGraceMs } = this.#options;
     const nowMs = clock.monotonicMs();

@@ -54,7 +54,7 @@ const ALLOWED: Partial<Record<Role, ReadonlySet<string>>> = {
   ]),
 };
 
-/** Restricted commands, each with the process roles whose sessions may propose it. */
+/** The roles that may propose each restricted command. `[]`: only the Raft leader itself. */
 const PROPOSERS: ReadonlyMap<string, readonly Role[]> = new Map<
   RootCommandName | IndexCommandName,
   Role[]

@@ -143,7 +143,7 @@ export class SessionService {
   readonly #responses: WatchResponses;
   readonly #held: HeldResponses;
   readonly pins: SnapshotPins;
-  /** Limits concurrent range queries, and shares them fairly among accounts. */
+  /** Limits concurrent range queries, fairly by account. `REQUESTS_MAX` bounds its queue. */
   readonly #ranges = new FairSemaphore({ permits: RANGE_QUERIES_MAX, share: 1 });
   #requests = 0;
   #watches = 0;

@@ -24,10 +24,10 @@ export interface EncodedChanges extends Pick<WatchResult, 'kind' | 'version'> {
  */
 export class WatchResponses {
   readonly #clock: Clock;
-  /** Limits the bytes of watch responses sent per event loop iteration. */
+  /** Limits response bytes per event loop iteration. `WATCHES_MAX` bounds its queue. */
   readonly #turn = new FairSemaphore({ permits: TURN_BYTES, share: 1 });
   readonly #kept = new Map<string, EncodedChanges>();
-  /** The cluster map for which the responses in `#kept` were encoded. A new map clears them. */
+  /** The map that `#kept` is valid for. Every watched change must create a new map object. */
   #keptFor: ClusterMap | null = null;
 
   constructor(clock: Clock) {

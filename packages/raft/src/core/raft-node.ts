@@ -255,7 +255,7 @@ export class RaftNode {
     return differs({ index, term }) || entries.some(differs);
   }
 
-  /** Returns the last and committed log positions, which this node reports in peer handshakes. */
+  /** Returns the last and committed log positions, by which restarted peers limit their votes. */
   logEnds(): { last: LogPosition; committed: LogPosition; canLead: boolean } {
     const { log } = this.#state;
     return {

@@ -59,7 +59,7 @@ export interface RaftState {
   /** Index of the no-op of this term. */
   termStartIndex: LogIndex;
   uncommittedBytes: number;
-  /** Index of the last membership change entry that `settleConfiguration` has processed. */
+  /** Index of the last membership change entry whose commit this leader has already acted on. */
   settledConfigurationIndex: LogIndex | null;
   lastReadContext: number;
   pendingReads: PendingRead[];
@@ -69,7 +69,7 @@ export interface RaftState {
   lastApplied: LogIndex;
 }
 
-/** Upper bound of the random id with which a node asks to rejoin Raft after losing its disk. */
+/** Bounds the random id for rejoining after disk loss. Huge, as no two startups may share one. */
 const REJOIN_NONCE_MAX = 2 ** 47;
 
 export interface RaftStateOptions {

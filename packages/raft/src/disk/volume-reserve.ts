@@ -23,7 +23,7 @@ export interface VolumeReserveOptions {
 }
 
 const POLL_MS = 250;
-/** With this much free space, it is enough to measure the volume every `SLOW_POLL_MS`. */
+/** With this much spare space, the volume cannot fill up between polls `SLOW_POLL_MS` apart. */
 const SLOW_POLL_FREE_BYTES = 16 * 1024 ** 3;
 const SLOW_POLL_MS = 2_000;
 const SHARE_MAX = 1 / 4;
@@ -136,8 +136,7 @@ export class VolumeReserve {
     const stepBytes = Math.ceil(this.#reserveBytes / STEPS);
     const missingBytes = this.#workBytes - freeBytes;
     if (missingBytes > 0) {
-      // V3: do not shrink the ballast file while another process is quickly filling the volume,
-      // because that process would consume the released space.
+      // V3: release no space while another process fills the volume fast; it would take that too.
       const isFilling = freeBytesBefore - freeBytes > stepBytes && freeBytes > FULL_BYTES;
       if (!isFilling && heldBytesBefore > 0) this.#heldBytes = volume.release(missingBytes);
     } else if (heldBytesBefore < this.#reserveBytes && this.#spareBytes >= stepBytes) {

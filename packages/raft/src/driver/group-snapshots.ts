@@ -238,7 +238,7 @@ export class GroupSnapshots {
   /** Schedules the removal of log entries that the snapshot at `index` covers. */
   #cutLog(index: LogIndex, cut: Cut): void {
     const first = this.#log.snapshotIndex();
-    // Keep at most half of the entries for lagging followers, or the log would keep growing.
+    // Cap the trailing entries at half of the log, or the log would grow with each snapshot.
     const trailing = Math.min(this.#host.trailingEntries, Math.floor((index - first) / 2));
     const wanted = cut === 'keep-trailing' ? index - trailing : index;
     const start = cut === 'keep-nothing' ? wanted : Math.min(wanted, this.#neededIndex());
@@ -327,7 +327,7 @@ export class GroupSnapshots {
     for (const request of this.#pinRequests.splice(0)) request.reject(error);
   }
 
-  /** True if a file of this Raft group's snapshots was found corrupt. Survives restarts. */
+  /** True if a snapshot file was found corrupt, so the live state may be too. Survives restarts. */
   get hasCorruptFile(): boolean {
     return this.#store.isCorrupt;
   }

@@ -312,8 +312,8 @@ export class Wal {
     const count = this.groups().filter((name) => !this.isDropped(name)).length;
     if (totalBytes <= count * this.#options.groupBytesTarget) return [];
     const oldest = this.#segments[0];
-    // Select the groups that keep the oldest WAL segment alive. Leave out those with a
-    // larger-than-average log, whose size triggers compaction anyway.
+    // Select the groups that keep the oldest WAL segment alive. Leave out larger-than-average logs:
+    // their size triggers compaction anyway, or they are retained for a lagging follower.
     const isPinning = (group: GroupIndex): boolean =>
       group.oldestSegment === oldest && count * group.sizeBytes() <= totalBytes;
     return [...this.#groups].filter(([, group]) => isPinning(group)).map(([name]) => name);
@@ -480,9 +480,9 @@ export class Wal {
   }
 
   /**
-   * Truncates a torn tail or rewrites a corrupt log. Also rewrites the last entries and the vote,
-   * which may be only in the page cache. A sync alone could miss them, because Linux marks pages
-   * clean after a failed sync (docs/raft-pitfalls.md, 10).
+   * Truncates a torn tail or rewrites a corrupt log. Also rewrites the last entries and the vote in
+   * place: they will be acknowledged, but may be only in the page cache. A sync alone could miss
+   * them, because Linux marks pages clean after a failed sync (docs/raft-pitfalls.md, 10).
    */
   async #repair(stored: NodeState, scan: WalScan): Promise<void> {
     await this.#state.saveAgain(stored);

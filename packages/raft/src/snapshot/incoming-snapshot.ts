@@ -28,8 +28,8 @@ export class IncomingSnapshot {
 
   /**
    * Stores `piece` if it continues the current file. Returns the position to request from the
-   * leader next, or null after finishing a file: then call `step(null)`, unless `isComplete`. Calls
-   * must not overlap.
+   * leader next, or null after finishing a file: then call `step(null)`, unless `isComplete`. Each
+   * call verifies at most one file, to stay short. Calls must not overlap.
    *
    * @throws StoreError CHECKSUM_MISMATCH, DISK_FULL, DISK_FENCED
    */

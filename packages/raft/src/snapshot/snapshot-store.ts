@@ -93,7 +93,7 @@ export class SnapshotStore {
     return store;
   }
 
-  /** True once a snapshot file was found corrupt; newer snapshots may share it. Persisted. */
+  /** True if snapshots may hold corruption that their checksums do not show. Survives restarts. */
   get isCorrupt(): boolean {
     return this.#isCorrupt;
   }
@@ -158,7 +158,7 @@ export class SnapshotStore {
     this.#links = new Map();
   }
 
-  /** Marks a snapshot file as corrupt, so that the next snapshot does not reuse it. */
+  /** Discards a corrupt file's link and checksum. The next snapshot redoes both if it is in use. */
   distrust(id: string): void {
     this.#corruptIds.add(id);
   }

@@ -1,7 +1,7 @@
 /**
- * Detects a wiped server that has bootstrapped a second cluster, which clients would not notice.
- * Its former peers lack its new cluster secret, so they cannot reach it by RPC. They alert it on
- * its admin port instead, and authenticate with the S3 root credentials, which both still share.
+ * Detects a wiped server that has bootstrapped a second cluster, which clients may not notice. Its
+ * former peers lack its new cluster secret, so they cannot reach it by RPC. If both have the same
+ * S3 root credentials configured, the peers use those to alert it on its admin port.
  */
 import { createHmac } from 'node:crypto';
 

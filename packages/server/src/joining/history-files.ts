@@ -21,7 +21,7 @@ const DISK_IDENTITY = 'disk.json';
 export class HistoryFiles {
   readonly #context: ServerContext;
   readonly #ofData: HistoryFile;
-  /** By disk path, the file with the newest Raft position seen, to detect a metadata rollback. */
+  /** Each disk's file with the last seen Raft position, by path. Added only after it is read. */
   readonly #ofDisks = new Map<string, HistoryFile>();
   /** Disks whose `HistoryFile` is not loaded yet: from path to the read in flight, or null. */
   readonly #unread: Map<string, Promise<void> | null>;

@@ -95,7 +95,7 @@ export function wantedMember(
   return neighbours === 0 && crowded !== undefined ? { remove: [crowded.nodeId] } : null;
 }
 
-/** Finds a member that ran on this server under an older node id, and is not yet being removed. */
+/** Finds a member that is this same server under another node id, and is not being removed. */
 function formerOf(
   nodes: readonly MetadataNodeEntry[],
   self: MetadataPeer,

@@ -42,10 +42,10 @@ export async function requireStopped(
 }
 
 /**
- * Probes all known servers. Returns the metadata nodes that still run, and the highest recovery
- * epoch (a number that each disaster recovery raises) known to any storage node.
+ * Probes the known metadata servers and those of `--join`. Returns the metadata nodes that still
+ * run, and the highest recovery epoch (raised by each disaster recovery) that the servers report.
  *
- * @throws StoreError UNAUTHENTICATED if a server has another cluster secret, so cannot be checked
+ * @throws StoreError UNAUTHENTICATED if one has another cluster secret, as it may still be healthy
  */
 export async function probeServers(
   config: ServerConfig,

@@ -62,7 +62,7 @@ export async function inspect(survivor: Survivor): Promise<readonly GroupEnd[]> 
 
 /**
  * Describes the disaster recovery that would begin now. Its epoch, which numbers the cluster's
- * recoveries, exceeds every one known to this server or reported by the others.
+ * recoveries, exceeds every one known here or reported by other servers. Its time never goes back.
  *
  * @param backup the backup from which this server's metadata was restored, if any
  * @throws StoreError INVALID_ARGUMENT when the epoch would exceed its maximum

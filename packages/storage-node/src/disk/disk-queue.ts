@@ -1,6 +1,6 @@
 import { addTo, FairSemaphore } from '@azimuth/common';
 
-/** Maximum concurrent operations per disk, so that one disk cannot take all I/O threads. */
+/** Concurrent operations per disk. With backups and LevelDB, it uses at most 16 I/O threads. */
 export const DISK_OPERATIONS_MAX = 12;
 /** A disk counts as hung when one of its operations has run for this many one-second ticks. */
 export const HUNG_BEATS = 10;

@@ -152,7 +152,7 @@ export class ShardIndex {
     }
   }
 
-  /** Like `find`, but cached. Integrity checks must use `find`, which really reads the index. */
+  /** A cached `find`, as shards are read in many pieces. Integrity checks must use `find`. */
   findToRead(id: ShardId): ReturnType<ShardIndex['find']> {
     const name = shardName(id);
     const known = this.#recent.get(name);

@@ -415,7 +415,7 @@ export class RequestConnection {
     this.#beginExchange(head);
   }
 
-  /** Responds 400 to malformed HTTP headers, and closes the connection. */
+  /** Responds 400 to malformed headers, and disconnects because the request's end is unknown. */
   #refuseHead(): void {
     this.#skip(true, Number.MAX_SAFE_INTEGER);
     void this.send([responseHead(400, { 'x-azimuth-error': 'INVALID_ARGUMENT' }, true)], true);

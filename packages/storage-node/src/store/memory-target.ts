@@ -11,7 +11,6 @@ export function memoryTarget(
   release: () => void,
   store: (bytes: Buffer, table: Buffer, shorter?: ShardAttributes) => Promise<unknown>,
 ): UploadTarget {
-  // Do not use the pool for an upload that would fill less than half of its smallest buffer.
   const isPooled = sizeBytes >= BUFFER_STEP_BYTES / 2;
   const buffer = isPooled ? pool.take(sizeBytes) : Buffer.allocUnsafe(sizeBytes);
   const bytes = buffer.subarray(0, sizeBytes);

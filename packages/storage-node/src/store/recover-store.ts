@@ -38,7 +38,10 @@ export interface RecoveryResult {
   readonly maxSequence: number;
   /** Shards that were acknowledged, or may have been, but are corrupt or missing. */
   readonly findings: readonly Finding[];
-  /** Segments found without a footer, by number. The index may point to records that they lost. */
+  /**
+   * Segments found without a footer, by number. The index may point to records that they lost, so
+   * each startup rescans them until the whole index has been verified.
+   */
   readonly doubtful: ReadonlyMap<number, DoubtfulSegment>;
   /** True if the index's shard and byte counts are exact, as after a clean shutdown (K2). */
   readonly isExact: boolean;

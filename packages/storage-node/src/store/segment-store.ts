@@ -334,7 +334,8 @@ export class SegmentStore implements ScrubSource {
         return;
       }
       await this.#maintenance?.round().catch((error: unknown) => {
-        // Once LevelDB has run out of a resource, it fails until reopened. Stop writes till then.
+        // Once LevelDB has run out of a resource, it fails until reopened, and the background scan
+        // of the index would end early. So stop writes and maintenance till then.
         if (error instanceof KvError && isResourceExhaustion(error))
           throw this.#health.suspend(error);
         throw hasCode(error, 'STATE_CORRUPT') ? this.#requestIndexRebuild(error) : error;

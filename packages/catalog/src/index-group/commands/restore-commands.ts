@@ -53,6 +53,6 @@ function settled(head: VersionHead, restore: Restore, { nowMs }: CommandContext)
   if (restore.readyMs === null) return ended;
   if (head.storageClass !== INTELLIGENT_TIERING)
     return { ...head, restore: { ...restore, readyMs: null } };
-  // Intelligent-Tiering restores are permanent: move the version to a tier that allows reads.
+  // Intelligent-Tiering restores never expire. Set a readable tier; a later scan moves the data.
   return { ...ended, accessTier: 'ARCHIVE_INSTANT_ACCESS', accessedMs: nowMs };
 }

@@ -30,7 +30,7 @@ export async function getVersionAt(
       return key?.toString() === args.key ? walk.versionAt(key, args.timeMs) : null;
     });
     if (found === null) return null;
-    // Re-read the version, as a write may have changed or removed it during the search above.
+    // Re-read the version, which may have changed during the search, so that it matches its data.
     const version = findAgain(state, at, { ...found.head, serial: found.serial });
     if (version === null) continue;
     const { head } = version;

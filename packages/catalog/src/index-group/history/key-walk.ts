@@ -108,9 +108,9 @@ export class KeyWalk {
 
   /**
    * Finds the key's versions that were current at `timeMs`, the target of a point-in-time restore,
-   * and at `startMs`, when that restore began. Then moves to the next key. Stops after
-   * `VERSIONS_READ_MAX` versions. If the one at `timeMs` is still missing, returns a position to
-   * pass as `from`. If only the other is, uses the current version, if it existed at `startMs`.
+   * and at `startMs`, when that restore began. Then moves to the next key. Reads a bounded number
+   * of versions. If the one at `timeMs` is still missing, returns a position to pass as `from` to a
+   * new walk. If only the other is, uses the current version, if it existed at `startMs`.
    */
   async take(
     keyBytes: Buffer,

@@ -95,7 +95,7 @@ export class OwnedSlots {
     this.updateFilter();
   }
 
-  /** Hides records that a split moved away from range reads. Call it again once they are gone. */
+  /** Makes range reads skip records that a split moved away. Call it again once they are gone. */
   updateFilter(): void {
     const isSweeping = this.#last?.sweepFrom != null;
     const passes = (key: Buffer, content: Buffer): boolean => this.ownsRecord(key, content);

@@ -33,13 +33,14 @@ export function slotOfRecord(key: Buffer, content: Buffer): number | null {
     case 'z':
       return slotOfAddress(key, key.indexOf(0) + 9);
     default:
+      // A blob's pointer to its queued work (`q`) needs no slot: it is deleted with that work.
       return null;
   }
 }
 
 /**
- * Returns the database key to seek to in order to skip all records with the same record type,
- * bucket and object key as `key`. Null if that record type has no object key.
+ * Returns the database key past all records with the type, bucket and object key of `key`. They
+ * share an index slot and may number millions. Null if that record type has no object key.
  */
 export function pastRecordsOfKey(key: Buffer): Buffer | null {
   if (!ADDRESSED.has(key.toString('latin1', 0, 1))) return null;

@@ -25,7 +25,7 @@ export const SPLIT_COMMANDS = {
   },
 } satisfies Partial<IndexHandlers>;
 
-/** Deletes the record at `key` if a split has moved it to another index group. */
+/** Deletes a record if a split moved it away. Checks that itself, not trusting the command. */
 function sweep({ records, slots, usage, outbox }: IndexState, key: Buffer): void {
   const content = records.get(key);
   if (content === null) return;

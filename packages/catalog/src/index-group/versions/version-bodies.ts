@@ -9,7 +9,7 @@ import type { KeyAddress } from './version-store';
 type Holder = Pick<VersionHead, 'sequence' | 'bodyId'>;
 
 /**
- * Stores versions' bodies: inline data or blob lists. Restoring a version shares its body.
+ * Stores versions' bodies: inline data or blob lists. A point-in-time restore shares old ones.
  *
  * Y1 A blob belongs to one body, however many versions share that body. So replacing a blob changes
  *    one record, and sharing costs the same for any size.

@@ -36,7 +36,7 @@ import type { VersionIdParts } from './version-id';
  * offset of the range's middle, which leaves room on both sides for versions that tie.
  */
 export const HALF_POSITION = SEQUENCES_PER_POSITION / 2;
-/** The lowest valid version sequence number. These encode a time: here, September 2001. */
+/** The lowest valid version sequence number: it encodes September 2001. 0 means no version. */
 const SEQUENCE_MIN = 1e12 * SEQUENCES_PER_MS;
 const BUCKET_VALUES = SEQUENCES_PER_MS / SEQUENCES_PER_POSITION;
 

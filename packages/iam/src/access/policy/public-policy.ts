@@ -60,7 +60,7 @@ function hasFixedAccount(arn: string): boolean {
 
 const PREFIX_LENGTH_MIN = { ipv4: 8, ipv6: 32 } as const;
 
-/** True if a policy that is restricted to this IP range counts as non-public. */
+/** True if an IP range is small enough to be non-public. Private ranges are not exempt. */
 function isNarrow(range: IpRange | null): boolean {
   return range !== null && range.prefixLength >= PREFIX_LENGTH_MIN[range.family];
 }

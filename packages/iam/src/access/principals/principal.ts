@@ -84,7 +84,7 @@ export function rootOfAccount(account: AccountNames): Principal {
   };
 }
 
-/** Other regions send us replicas as IAM users under this path. */
+/** The IAM path of the users that may write object replicas from another region. */
 const REPLICATION_PATH = '/replication/';
 
 /** True for a user with which another region sends replicas. */

@@ -91,8 +91,8 @@ function removals(snapshot: IdentitySnapshot, desired: Declared): IdentityChange
     return record === null || (record.isDeclared && !isInFile(record));
   };
   const changes: IdentityChange[] = [];
-  // If a user, group or role has left the identities file, remove the keys and memberships that the
-  // IAM API added to it. Otherwise a new identity with the same name would inherit them.
+  // Before removing a user, group or role that left the identities file, remove the keys and
+  // memberships that the IAM API gave it, or a new identity with its name would inherit them.
   for (const key of snapshot.list('access-key', '')) {
     if (key.userName === null || key.isDeclared) continue;
     const { accountId, userName, webIdentity } = key;

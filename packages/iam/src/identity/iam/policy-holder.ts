@@ -48,7 +48,7 @@ export class HolderKind<Kind extends HolderName> {
   readonly find = (call: IamCall): IdentityRecords[Kind] =>
     call.account.require(this.kind, this.#name(call));
 
-  /** Like `find`, but throws for an entity defined in a configuration file, as it is read-only. */
+  /** Like `find`, but throws for an entity from the identities file, as it is read-only. */
   findModifiable(call: IamCall): IdentityRecords[Kind] {
     const holder = this.find(call);
     requireModifiable(holder, `${this.entity} ${describeHolder(holder).name}`);

@@ -59,7 +59,7 @@ function aliasesOf({
     }));
 }
 
-/** Moves an alias between KMS keys. A null `from` creates it, and a null `to` deletes it. */
+/** Creates (no `from`), moves or deletes (no `to`) an alias. Callers must authorize `from`. */
 async function setAlias(
   call: KmsCall,
   alias: string,

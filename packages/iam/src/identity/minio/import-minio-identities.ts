@@ -14,7 +14,7 @@ import { translateIdentities } from './translate-identities';
 export interface IdentityImportContext {
   readonly metadata: Pick<MetadataAdministration, 'root' | 'watch'>;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** The cluster's root keys, concatenated. The first one encrypts new secrets. */
+  /** The cluster's root keys, already verified, concatenated. The first encrypts secrets. */
   readonly rootKey: Buffer;
   /** The configured root access key id. It would shadow an imported key with the same id. */
   readonly rootAccessKeyId?: string | undefined;
@@ -33,9 +33,9 @@ export interface IdentityImportOptions {
   /** The key that fetched the export. If absent, MinIO root's service accounts are skipped. */
   readonly sourceAccessKey?: string;
   /**
-   * Persists hashes of each state in which this run may leave the imported identities, so that a
-   * later run can tell an interrupted import from someone else's edit. Called before the first
-   * commit, and after the last with only the final hash (not in a dry run). It may throw to abort.
+   * Persists hashes of the imported identities, so that a later run can tell an interrupted import
+   * from someone else's edit. First gets the current hash and the one expected after each commit.
+   * At the end, except in a dry run, it gets only the final hash. It may throw to abort.
    */
   readonly announce?: (digests: readonly string[]) => Promise<unknown>;
 }

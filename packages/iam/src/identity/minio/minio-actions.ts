@@ -77,7 +77,7 @@ export const COUNTERPARTS: readonly Counterpart[] = [
   },
 ];
 
-/** MinIO actions that grant nothing, as MinIO checks the form without `Version` instead. */
+/** MinIO actions whose Allow adds nothing to the same action without `Version`. */
 export const IDLE_ACTIONS: readonly string[] = [
   'GetObjectVersion',
   'DeleteObjectVersion',
@@ -94,5 +94,5 @@ export const IMPLIED_ACTIONS: readonly string[] = [
   'ListAllMyBuckets',
   'PutObjectTagging',
 ];
-/** Extra permissions that Azimuth, unlike MinIO, requires for ACL headers on a create request. */
+/** Permissions for the ACL headers of a new bucket or object. MinIO ignores such headers. */
 export const IMPLIED_ACL_ACTIONS: readonly string[] = ['PutBucketAcl', 'PutObjectAcl'];

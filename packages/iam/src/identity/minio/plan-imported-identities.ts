@@ -142,7 +142,7 @@ class Plan {
     return this.#put({ ...group, attachedPolicyArns: this.#attached(group, arns) });
   }
 
-  /** Builds an imported user's record. `wanted` names policies and groups as this cluster does. */
+  /** Plans an imported user. `wanted` must hold this cluster's policy ARNs and group names. */
   user(name: string, wanted: WantedUser): UserRecord {
     const { snapshot, accountId, random } = this.#scope;
     const user: UserRecord = this.#earlier.user.get(name) ?? {

@@ -28,13 +28,13 @@ export interface WantedKey extends Pick<AccessKeyRecord, 'accessKeyId' | 'isActi
   readonly user: string;
 }
 
-/** Maximum IAM groups per imported user, and policies per imported user or group. */
+/** Maximum IAM groups per user, and policies per user or group: half of what a record holds. */
 const ATTACHED_MAX = 500;
 const UNREADABLE = 'has fields that are unknown or malformed';
 
 type Report = (subject: string, problem: string) => void;
 
-/** Translates a MinIO IAM export. `sourceAccessKey` is the key with which it was downloaded. */
+/** Translates a MinIO IAM export. `sourceAccessKey` fetched it, and may identify the root. */
 export function translateIdentities(
   identities: MinioIdentities,
   sourceAccessKey: string | undefined,

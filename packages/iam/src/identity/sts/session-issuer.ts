@@ -22,7 +22,7 @@ import type { StsCall } from './sts-action';
 export const DURATION_SECONDS_MIN = 900;
 /** Age at which the key that encrypts STS session tokens is replaced, on its next use. */
 const KEY_AGE_MS_MAX = 30 * DAY_MS;
-/** Age at which a session token key is deleted: its time in use, plus the longest session. */
+/** Age at which a session token key is deleted. The margin must outlast a session (36 h). */
 const KEY_KEPT_MS = KEY_AGE_MS_MAX + 2 * DAY_MS;
 /** Maximum compressed size of the session policies and tags, so that they fit in a token. */
 const PACKED_BYTES_MAX = 4_096;

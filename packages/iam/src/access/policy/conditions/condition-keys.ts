@@ -76,7 +76,7 @@ const GLOBAL_KEYS: readonly (readonly [string, Read])[] = [
   ['s3:x-amz-content-sha256', ({ request }) => request.facts.signature?.contentSha256],
 ];
 
-/** Maps each policy condition key to the request header that supplies its value. */
+/** The allowlist of policy condition keys that are read directly from a request header. */
 const HEADER_KEYS: Readonly<Record<string, string>> = {
   's3:x-amz-acl': 'x-amz-acl',
   's3:x-amz-grant-full-control': 'x-amz-grant-full-control',
@@ -210,7 +210,6 @@ function claimed({ request }: ConditionSources, key: string): readonly string[] 
   return found === undefined ? undefined : [found[1]];
 }
 
-/** The IAM record that the action applies to. */
 function targetEntity({ request, identities }: ConditionSources) {
   const arn = parseIamArn(request.target.arn ?? '');
   const kind = (['user', 'role', 'policy', 'oidc-provider'] as const).find(

@@ -26,7 +26,7 @@ export interface Condition {
 
 /** Prefix for the tags of an existing object. The name of the tag follows. */
 export const OBJECT_TAG = 's3:existingobjecttag/';
-/** Prefixes of the policy condition keys that test the tags which a request sets. */
+/** Condition key prefixes for the tags that a request sets, possibly in its unread body. */
 const REQUEST_TAGS = ['s3:requestobjecttag', 'aws:requesttag/', 'aws:tagkeys'];
 const TARGET_KEYS: ReadonlySet<string> = new Set([
   IMPLIED_KEY.toLowerCase(),
