@@ -17,8 +17,8 @@ const signOnSchema = z.strictObject({
 /** The console's part of the gateway settings. See docs/operations/console.md. */
 export const CONSOLE_SHAPE = {
   /**
-   * Port of the console, with HTTPS if `httpsPort` is set. Default: `port` + 5; off on a static
-   * node, which is one whose settings name its identity and peers.
+   * Port of the console, with HTTPS if `httpsPort` is set.
+   * Default: the server's `port` + 5; off on a static node.
    */
   consolePort: portSchema.optional(),
   /** Public URL of the console, when it is behind a proxy. */

@@ -39,7 +39,7 @@ export const gatewayConfigSchema = z.object({
   encryptByDefault: z.boolean().default(true),
   /** How long access logs and audit events are buffered. A crash loses the buffer. */
   logIntervalMs: z.coerce.number().int().min(0).max(600_000).default(30_000),
-  /** Port for S3 requests. Default: the server's `port`, or a free port under `azimuth gateway`. */
+  /** Port for S3 requests. Default: the server's `port`; a free port on a static node. */
   httpPort: portSchema.default(0),
   /** The region that requests are signed for. */
   region: regionSchema.default('us-east-1'),

@@ -24,18 +24,15 @@ export const metadataConfigSchema = z.object({
   region: bootstrapOnly(z.string().min(1).default('us-east-1')),
   /** The zones of the cluster. */
   zones: bootstrapOnly(z.array(z.string().min(1)).min(1)),
-  /**
-   * Lets the cluster start with one zone and add more later. `azimuth server` turns it on unless
-   * the node is configured by hand with `nodeId`. Default: true; false if `nodeId` is set.
-   */
+  /** Lets the cluster start with one zone and add more. Default: true; false on a static node. */
   canGrow: bootstrapOnly(z.boolean().default(false)),
   /** The initial number of index groups. */
   indexGroups: bootstrapOnly(z.number().int().min(1).max(INDEX_GROUPS_MAX).default(1)),
   /** An index group splits when it has more versions than this. */
   indexGroupVersionsMax: z.coerce.number().int().min(1).default(40_000_000),
   /**
-   * Data shards `k` and parity shards `m` of large objects. Default: the `profile` setting; 4+2 on
-   * a node configured by `nodeId`.
+   * Data shards `k` and parity shards `m` of large objects.
+   * Default: the top-level setting `profile`; 4+2 on a static node.
    */
   erasureProfile: bootstrapOnly(profileSchema.default({ k: 4, m: 2 })),
   /** Redundancy of objects up to `replicaBytesMax`: with `k` = 1, they have `m` extra copies. */

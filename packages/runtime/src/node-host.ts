@@ -17,7 +17,7 @@ export interface NodeHost {
   readonly local: LocalNodes;
   /** The node's TLS identity, when the server supplies it instead of `tlsDirectory`. */
   readonly tls?: TlsMaterial | undefined;
-  /** What a gateway needs of its server to serve the admin API. */
+  /** The TLS identity and the server's state with which a gateway serves the admin API. */
   readonly admin?:
     | {
         readonly tls: TlsMaterial;

@@ -94,6 +94,13 @@ it('gives a section to its role alone, and no default as if it were given', asyn
   expect(inputsOf(settings, 'gateway')).toEqual({ httpPort: 9000, consolePort: 80 });
 });
 
+it('keeps the settings of a replica whose server has lost the metadata role', async () => {
+  const sources = { file: fileWith({ roles: 'storage', reserveBytes: 1 }) };
+  const config = parseServerConfig(sources, systemHost);
+  const settings = await resolveSettings(sources, systemFiles, config.roles, config);
+  expect(inputsOf(settings, 'metadata')).toMatchObject({ reserveBytes: 1 });
+});
+
 it('keeps the meaning of the names of 1.0', async () => {
   const { values } = await explain({ scrubPeriodMs: 500, consolePort: 80 });
   expect(values).toMatchObject({

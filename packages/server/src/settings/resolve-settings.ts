@@ -85,7 +85,9 @@ export async function resolveSettings(
     const { name, section, key, field } = definition;
     const names = namesOf(definition, name in defaults);
     const isActive = section === null || roles.includes(section);
-    const given = isActive ? findSetting(names, field, loaded, files) : undefined;
+    // A server without the metadata role still runs a replica that it has, until that is removed.
+    const isRead = isActive || section === 'metadata';
+    const given = isRead ? findSetting(names, field, loaded, files) : undefined;
     const input = given === undefined ? defaults[name] : given.input;
     const { data: value, error } = parseSetting(field, input, files);
     const errors = (error?.issues ?? []).map(
