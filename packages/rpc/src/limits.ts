@@ -1,4 +1,3 @@
-
 /** Size limit of a message in either direction. Batches (`FRAMES_BYTES_MAX`) stay well below. */
 export const MESSAGE_BYTES_MAX = 64 * 1024 * 1024;
 
