@@ -39,7 +39,8 @@ Only [static nodes](operations/server.md#static-nodes) take the settings of the 
 
 - **Unsafe**: some values are for tests only, and the server warns of them:
   a test feature that is on, or a margin below its default.
-- **Bootstrap only**: changing it has no effect on an existing cluster. A server warns of a value that differs from the cluster's.
+- **Bootstrap only**: changing it has no effect on an existing cluster.
+  A server warns of a value that differs from the cluster's.
 - **Secret**: \`azimuth config show\` redacts it.
 `;
 

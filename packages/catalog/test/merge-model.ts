@@ -18,7 +18,7 @@ type Change = Pick<VersionAttributes, 'tags' | 'acl'> & { readonly changed: Attr
  * 2. The version that was written last is the current one, by the clock of the region that wrote
  *    it.
  * 3. Tags and ACL are those of the last change.
- * 4. A version that is deleted by its id is gone in that region permanently. The others may keep it.
+ * 4. A version that is deleted by its id never returns in that region. The others may keep it.
  */
 export class MergeModel {
   /** Everything that was written, by name. */

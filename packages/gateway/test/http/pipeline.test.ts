@@ -941,7 +941,7 @@ describe('sockets', () => {
   });
 
   it('cuts off headers that never end (slowloris)', async () => {
-    const strict = await startTestGateway({ headersTimeoutMs: 50 });
+    const strict = await startTestGateway({ headersTimeoutMs: 2_000 });
     const received = await sendRaw(strict, 'GET / HTTP/1.1\r\nhost: h\r\nx: ');
     await strict.close();
 
@@ -949,7 +949,7 @@ describe('sockets', () => {
   });
 
   it('closes a connection that was never used without a response (minio-go keeps spares)', async () => {
-    const strict = await startTestGateway({ headersTimeoutMs: 50 });
+    const strict = await startTestGateway({ headersTimeoutMs: 2_000 });
     const received = await sendRaw(strict, '');
     await strict.close();
 

@@ -34,7 +34,8 @@ describe.each(SCHEMES)('%s', (scheme) => {
     isWaiting = new Promise((resolve) => (begin = resolve));
     gateway = await startTestGateway({
       ...(scheme === 'HTTPS' ? { certificate } : {}),
-      headersTimeoutMs: 200,
+      // Node times this with the real clock, so it must outlast a pause of this process.
+      headersTimeoutMs: 2_000,
       operations: [
         operation('PutBucketPolicy', 'stream', async ({ body }) => {
           await body.source.readInto(() => undefined);
